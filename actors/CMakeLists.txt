@@ -92,7 +92,7 @@ leasehold_shared_unit(actors leasehold)
 leasehold_shared_unit(blocking leasehold/blocking)
 leasehold_shared_unit(entities leasehold/entities leasehold/service)
 leasehold_shared_unit(fleet leasehold/entity_records leasehold/fleet
-  leasehold/fleet_actor leasehold/lock leasehold/unit)
+  leasehold/fleet_actor leasehold/lock leasehold/spec leasehold/unit)
 leasehold_shared_unit(pools leasehold/codec leasehold/member leasehold/pool
   leasehold/runner leasehold/settings leasehold/slot leasehold/vacuum
   leasehold/worker)

@@ -416,16 +416,6 @@ struct run_work {
   bool once = false;
 };
 
-namespace internal {
-
-/// RUNNER to SLOT: one run, then end.
-struct run_once {
-  run_work call;
-  wait_style style{};
-};
-
-} // namespace internal
-
 /// Stops the runs with this ticket, or all runs if it is 0. Each run is
 /// answered when it has ended, with `cancelled` in place of `succeeded()`.
 struct stop_runs {

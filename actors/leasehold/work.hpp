@@ -20,6 +20,12 @@ class worker_family;
 
 } // namespace detail
 
+namespace internal {
+
+struct run_spec;
+
+} // namespace internal
+
 /// What running work can ask from any thread without a message: must I stop?
 class work_control {
 public:
@@ -77,6 +83,9 @@ public:
   /// Null unless the worker is an entity or a singleton. Their HOST sets it
   /// before the worker starts.
   std::shared_ptr<detail::entity_link> link;
+
+  /// What the options of this run amount to. Null for an entity.
+  std::shared_ptr<const internal::run_spec> spec;
 
   /// The option of that name, for this run. Only the worker's factory may
   /// change it.

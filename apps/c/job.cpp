@@ -2,6 +2,7 @@
 #include "leasehold/blocking/open_lock.hpp"
 #include "leasehold/blocking/open_run.hpp"
 #include "leasehold/caf_extensions/lent_thread.hpp"
+#include "leasehold/spec/resolve.hpp"
 
 #include "job_event.hpp"
 #include "log.hpp"
@@ -15,50 +16,59 @@ using leasehold::internal::lent_thread;
 
 namespace {
 
-blocking::run_options run_options_of(const leasehold_terms& terms,
-                                     std::stop_token stop) {
+internal::run_request request_of(const leasehold_terms& terms) {
   if (terms.due != nullptr && *terms.due == '\0')
     refuse("due is empty; write a date such as 2027-03-01, or leave it out");
   if (terms.every != nullptr && *terms.every == '\0')
     refuse("every is empty; write a period such as day, or leave it out");
   if (terms.afresh != 0 && terms.no_afresh != 0)
     refuse("afresh and no_afresh exclude each other; set one of them");
-  return {.wait = terms.wait != 0,
-          .poll = seconds("poll", terms.poll),
-          .timeout = seconds("timeout", terms.timeout),
-          .stop = std::move(stop),
-          .grace = seconds("grace", terms.grace, blocking::run_options{}.grace),
-          .at_most_every = seconds("at_most_every", terms.at_most_every),
-          .places = terms.places,
-          .time_limit = seconds("time_limit", terms.time_limit),
-          .afresh = terms.afresh != 0 || terms.no_afresh != 0
-                      ? std::optional{terms.afresh != 0}
-                      : std::nullopt,
-          .due = text("due", terms.due),
-          .again = terms.again != 0,
-          .late_after = seconds("late_after", terms.late_after),
-          .discard = terms.discard != 0,
-          .every = text("every", terms.every),
-          .once = terms.once != 0};
+  internal::run_request request{
+    .owner = internal::run_owner::foreign,
+    .every = text("every", terms.every),
+    .once = terms.once != 0,
+    .at_most_every = seconds("at_most_every", terms.at_most_every),
+    .again = terms.again != 0,
+    .discard = terms.discard != 0,
+    .lock = terms.lock != 0,
+    .shared = terms.shared != 0,
+    .places = terms.places,
+    .dry_run = terms.dry_run != 0,
+    .nested = terms.nested != 0,
+    .poll = seconds("poll", terms.poll),
+    .timeout = seconds("timeout", terms.timeout),
+    .time_limit = seconds("time_limit", terms.time_limit),
+    .late_after = seconds("late_after", terms.late_after)};
+  if (terms.due != nullptr)
+    request.due = text("due", terms.due);
+  if (terms.afresh != 0 || terms.no_afresh != 0)
+    request.afresh = terms.afresh != 0;
+  if (terms.wait != 0)
+    request.wait = true;
+  return request;
 }
 
-std::unique_ptr<blocking::open_job>
-open_job_of(client_state& owner, const std::string& work_id,
-            const leasehold_terms& terms, const blocking::run_options& x) {
-  if (terms.lock == 0 && terms.shared != 0)
-    refuse("only a lock can be shared; set lock too");
-  if (terms.lock == 0)
-    return blocking::open_run::start(owner.leases, work_id, x,
-                                     log_waits(owner.log), terms.dry_run != 0,
-                                     terms.nested != 0);
-  if (x.places != 0 || x.afresh || x.discard || x.again || !x.due.empty()
-      || !x.every.empty() || x.once || terms.dry_run != 0
-      || x.at_most_every + x.time_limit + x.late_after > duration::zero())
-    refuse("a lock takes only the terms wait, timeout, poll and shared; leave "
-           "out the others, or lock");
+duration grace_of(const leasehold_terms& terms) {
+  return seconds("grace", terms.grace, blocking::run_options{}.grace);
+}
+
+std::unique_ptr<blocking::open_job> open_job_of(client_state& owner,
+                                                const std::string& work_id,
+                                                const leasehold_terms& terms,
+                                                const std::stop_token& stop) {
+  auto spec = internal::resolve(request_of(terms),
+                                internal::to_time(system_store_clock()()));
+  if (!spec)
+    refuse(spec.error().detail, spec.error().code);
+  auto is_reader = spec->is<internal::held_as::reader>();
+  if (!is_reader && !spec->is<internal::held_as::lock>())
+    return blocking::open_run::start(owner.leases, work_id, std::move(*spec),
+                                     stop, grace_of(terms),
+                                     log_waits(owner.log));
+  const auto& wait = spec->wait;
   return blocking::open_lock(blocking::open_run::host_of(owner.leases), work_id,
-                             {owner.ttl, x.wait, x.poll, x.timeout, x.stop,
-                              terms.shared != 0, terms.nested != 0});
+                             {owner.ttl, wait.waits_at_all(), wait.poll,
+                              wait.timeout, stop, is_reader, wait.is_nested});
 }
 
 leasehold_terms lock_terms(double timeout) {
@@ -80,7 +90,7 @@ struct job_stop {
     : of_client(owner.stop.get_token()),
       on_last(owner.stops->for_good.get_token(),
               [this] { own.request_stop(); }) {
-    auto grace = seconds("grace", terms.grace, blocking::run_options{}.grace);
+    auto grace = grace_of(terms);
     auto delay = seconds("stop_delay", terms.stop_delay,
                          step_of_thread.use_count() > 1 ? grace : duration{});
     is_spared = (terms.lock != 0 || terms.places != 0) && delay > duration{1};
@@ -117,9 +127,8 @@ struct job_state {
   job_state(client_state& owner, const std::string& work_id,
             const leasehold_terms& terms)
     : stop(owner, terms),
-      own(open_job_of(owner, work_id, terms,
-                      run_options_of(terms, stop.own.get_token()))),
-      run(*own), table(owner.table), store(owner.store),
+      own(open_job_of(owner, work_id, terms, stop.own.get_token())), run(*own),
+      table(owner.table), store(owner.store),
       max_state_bytes(owner.max_state_bytes), stops(owner.stops),
       tells_token(terms.lock == 0 || owner.has_tokens),
       is_lock(terms.lock != 0) {
@@ -138,7 +147,8 @@ struct job_state {
              name_of<release_reason::unused>(found.reason),
              found.holder_id.c_str(),
              table.c_str(),
-             store.c_str()};
+             store.c_str(),
+             run.is_afresh() ? 1 : 0};
   }
 
   job_event& event(int number) {

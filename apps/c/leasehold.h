@@ -175,6 +175,7 @@ typedef struct leasehold_grant {
   const char* prior_holder;
   const char* table; /* the store's, which names its SQL routines */
   const char* store; /* its kind, such as "postgresql" */
+  int64_t afresh;    /* a success clears the checkpoint, as the terms imply */
 } leasehold_grant;
 
 /** Asks for a lease, and returns at once. `terms` may be NULL. A lease is

@@ -40,20 +40,24 @@ std::string period_text(const char* zone, const char* every, const char* now) {
 
 struct fixture : test::failure_world {
   /// Calls a RUNNER of its own for "w". `ending` is the code of its report.
-  void call(run_work what, const lease_actor& from) {
+  void call(const run_work& what, const lease_actor& from) {
     runner_options options;
     options.lease = from;
     options.work = puppets();
     options.policy.runs_again = std::exchange(again, false);
     options.policy.on_old_state = [](const std::string&) {};
-    auto terms = internal::terms_of(options, internal::run_owner::caller);
-    terms.called_us = data.list({}).now_us;
-    auto runner = track(runner_actor{
-      internal::spawn_runner_impl(sys, std::move(options), terms)});
-    what.work_id = "w";
-    ending = "silent";
-    sys.spawn([this, runner, what](caf::event_based_actor* caller) {
-      post(caller, what)
+    // A RUNNER would take the time of this machine.
+    auto spec = internal::resolve(
+      internal::request_of(internal::request_of(options), what),
+      internal::to_time(data.list({}).now_us));
+    ending = spec ? "silent" : to_string(spec.error().code);
+    if (!spec)
+      return;
+    auto runner = track(internal::spawn_runner_impl(sys, std::move(options)));
+    const internal::run_once resolved{
+      "w", std::make_shared<internal::run_spec>(std::move(*spec))};
+    sys.spawn([this, runner, resolved](caf::event_based_actor* caller) {
+      post(caller, resolved)
         .request(runner, caf::infinite)
         .then([this](const run_result&) { ending = "none"; },
               [this](const caf::error& x) { ending = to_string(code_of(x)); });

@@ -147,7 +147,7 @@ BOOST_AUTO_TEST_CASE(each_combination_of_facts_keeps_every_promise) {
        {&f::has_state, &f::has_ending, &f::is_cut_short, &f::is_overdue,
         &f::is_stalled, &f::is_dropped, &f::may_have_remains})
     all.vary(flag, {false, true});
-  all.vary(all.now.terms.afresh, {false, true});
+  all.vary(all.now.is_afresh, {false, true});
   for (auto answer : {&f::stored, &f::released})
     all.vary(answer, {std::nullopt, ec::none, ec::fenced, ec::unavailable});
   std::size_t count = 0;
@@ -167,9 +167,9 @@ BOOST_AUTO_TEST_CASE(a_success_clears_the_checkpoint_exactly_if_it_counts) {
   all.now.released = ec::none;
   all.vary(&f::work, {ec::none, ec::retire});
   all.vary(&f::declared, {exit_mode::none, exit_mode::finished});
-  all.vary(all.now.terms.owner,
+  all.vary(all.now.owner,
            {run_owner::service, run_owner::caller, run_owner::foreign});
-  all.vary(all.now.terms.afresh, {false, true});
+  all.vary(all.now.is_afresh, {false, true});
   all.vary(&f::stop,
            {release_reason::none, release_reason::stop, release_reason::pause});
   for (auto flag : {&f::is_cut_short, &f::is_overdue, &f::is_stalled,
@@ -180,7 +180,7 @@ BOOST_AUTO_TEST_CASE(a_success_clears_the_checkpoint_exactly_if_it_counts) {
     x.veto = x.stop == release_reason::pause ? ec::paused : ec::none;
     auto got = verdict_on(x);
     auto counts = got.tally == run_tally::succeeded;
-    if (x.terms.owner != run_owner::service)
+    if (x.owner != run_owner::service)
       BOOST_TEST_REQUIRE((got.result == ec::none) == counts);
     // A crash between a write of its own and the release would repeat the work.
     BOOST_TEST_REQUIRE(!got.stores_state);
@@ -193,8 +193,7 @@ BOOST_AUTO_TEST_CASE(a_stop_that_has_reached_the_work_abandons_its_run) {
   using enum run_owner;
   using enum release_reason;
   auto after = [](run_owner owner, release_reason asked, release_reason read) {
-    return verdict_on({.reason = read, .stop = asked, .terms = {owner}})
-      .release;
+    return verdict_on({.reason = read, .stop = asked, .owner = owner}).release;
   };
   for (auto asked : {stop, release_reason::pause, handover}) {
     BOOST_TEST((after(service, asked, none) == exit_mode::abandoned));

@@ -461,10 +461,11 @@ BOOST_AUTO_TEST_CASE(work_used_as_a_lock_keeps_the_exit_it_found) {
   start();
   tell("w", retired());
   auto lock = [this] {
-    runner = track(runner_actor{internal::spawn_runner_impl(
-      sys, {.lease = a, .work = puppets(), .random = seeded_random(1)},
-      {.owner = internal::run_owner::caller, .is_lock = true})});
-    return call<run_result>(runner, run_work{"w"});
+    auto own = track(internal::spawn_runner_impl(
+      sys, {.lease = a, .work = puppets(), .random = seeded_random(1)}));
+    auto spec = internal::resolve({.lock = true}, {}).value();
+    return call<run_result>(
+      own, internal::run_once{"w", std::make_shared<internal::run_spec>(spec)});
   };
   auto out = lock();
   tell("w", internal::used_as_lock(failed("no"), jobs.at("w").found.exit));

@@ -51,7 +51,7 @@ public:
   std::vector<caf::actor> spawn_users(caf::actor_system& sys, site& at,
                                       const lease_actor& lease) override {
     auto random = std::make_shared<dice_source>(at.luck.split());
-    std::map<way, runner_actor> runners;
+    std::map<way, internal::runner_impl> runners;
     for (auto how : {way::run, way::again, way::dry_run}) {
       runner_options options{
         .lease = lease,
@@ -60,14 +60,9 @@ public:
           at.own(self->address());
           return work(self, at, job, how);
         }),
-        .random = random,
-        .afresh = true};
-      options.policy.runs_again = how == way::again;
+        .random = random};
       options.policy.on_old_state = [](const std::string&) {};
-      auto terms = internal::terms_of(options, internal::run_owner::caller);
-      terms.is_dry_run = how == way::dry_run;
-      runners[how]
-        = runner_actor{internal::spawn_runner_impl(sys, options, terms)};
+      runners[how] = internal::spawn_runner_impl(sys, options);
       at.own(runners[how].address());
     }
     auto lock
@@ -84,9 +79,7 @@ public:
             .then([=](const lock_grant&) { post_anon(lock, unlock_request{}); },
                   [](const caf::error&) {});
         else if (how)
-          post_anon(
-            runners.at(*how),
-            run_work{.work_id = "job", .due_us = due_of(night_).count()});
+          post_anon(runners.at(*how), internal::run_once{"job", spec_of(*how)});
       }};
     };
     at.own(sys.spawn(follow).address());
@@ -99,6 +92,16 @@ private:
   static constexpr duration ttl = 2s;
 
   enum class way : std::uint8_t { run, again, dry_run, lock };
+
+  internal::run_spec_ptr spec_of(way how) const {
+    const internal::run_request request{.due
+                                        = internal::store_time{due_of(night_)},
+                                        .again = how == way::again,
+                                        .afresh = true,
+                                        .dry_run = how == way::dry_run};
+    return std::make_shared<internal::run_spec>(
+      internal::resolve(request, {}).value());
+  }
 
   plan make_plan() {
     plan what;

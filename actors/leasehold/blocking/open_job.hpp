@@ -81,6 +81,11 @@ public:
     return due_us_;
   }
 
+  /// Whether a success clears the checkpoint.
+  bool is_afresh() const noexcept {
+    return is_afresh_;
+  }
+
   /// Fails unless the work may go on at this very moment.
   virtual result<void> check() const = 0;
 
@@ -103,9 +108,10 @@ public:
   virtual open_call_ptr finish(work_result outcome, bool has_read_stop) = 0;
 
 protected:
-  /// A run sets these in `begin`. A lock has neither.
+  /// A run sets these in `begin`. A lock has none of them.
   prior found_;
   std::int64_t due_us_ = 0;
+  bool is_afresh_ = false;
 
 private:
   const job_signals& reports_;

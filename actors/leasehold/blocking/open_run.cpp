@@ -40,32 +40,27 @@ class run_job final : public open_job {
 public:
   run_job(std::shared_ptr<host> owner,
           const std::shared_ptr<run_signals>& signals, std::string_view work_id,
-          const run_options& options, open_run::wait_observer on_wait,
-          bool is_dry_run, bool is_nested)
+          run_spec spec, const std::stop_token& stop, duration grace,
+          open_run::wait_observer on_wait)
     : open_job(*signals), owner_(std::move(owner)), signals_(signals),
-      time_limit_(options.time_limit), is_dry_run_(is_dry_run),
-      stop_(options.stop) {
+      time_limit_(spec.limits.time.value_or(duration::zero())),
+      is_dry_run_(spec.is_dry_run()), stop_(stop) {
     caf_scope scope;
     run_policy policy{.reads_wishes_first = true,
                       .waits_out_outages = true,
                       .explains_losses = true,
                       .on_wait = std::move(on_wait),
                       .slowest_poll = std::chrono::seconds{1}};
-    auto patient = options;
-    patient.cleanup = leasehold::internal::longest_release_wait;
-    patient.grace = leasehold::internal::max_duration;
     leasehold::internal::foreign_work rules{
-      options.grace, std::bind_front(&run_signals::reach_time_limit, signals_)};
-    auto terms = leasehold::internal::terms_of(
-      options, leasehold::internal::run_owner::foreign);
-    terms.is_dry_run = is_dry_run;
-    terms.is_nested = is_nested;
+      grace, std::bind_front(&run_signals::reach_time_limit, signals_)};
     runner_ = handoff_->start(
-      *owner_, work_id, patient, terms, std::move(policy),
+      *owner_, work_id, std::move(spec),
+      leasehold::internal::longest_release_wait,
+      leasehold::internal::max_duration, std::move(policy),
       std::bind_front(&run_signals::follow, signals_), std::move(rules));
-    if (options.stop.stop_requested())
+    if (stop.stop_requested())
       finishing_.request_stop();
-    on_stop_.emplace(options.stop, [this] {
+    on_stop_.emplace(stop, [this] {
       // Ask the work to stop directly, and not only by a message to `runner_`,
       // so that the work sees the stop by the time the caller's `request_stop`
       // returns.
@@ -92,6 +87,7 @@ public:
         tok_ = job->tok;
         found_ = std::move(job->found);
         due_us_ = job->info.due_us;
+        is_afresh_ = job->control->spec->state.is_afresh();
         has_begun_ = true;
       }
     });
@@ -291,14 +287,13 @@ private:
 
 } // namespace
 
-std::unique_ptr<open_job> open_run::start(client& leases,
-                                          std::string_view work_id,
-                                          const run_options& options,
-                                          wait_observer on_wait,
-                                          bool is_dry_run, bool is_nested) {
+std::unique_ptr<open_job>
+open_run::start(client& leases, std::string_view work_id, run_spec spec,
+                const std::stop_token& stop, duration grace,
+                wait_observer on_wait) {
   return std::make_unique<run_job>(
-    leases.impl_, std::make_shared<run_signals>(), work_id, options,
-    std::move(on_wait), is_dry_run, is_nested);
+    leases.impl_, std::make_shared<run_signals>(), work_id, std::move(spec),
+    stop, grace, std::move(on_wait));
 }
 
 std::shared_ptr<host> open_run::host_of(client& leases) {

@@ -5,6 +5,7 @@
 
 #include "leasehold/blocking/open_job.hpp"
 #include "leasehold/blocking/thread_holds.hpp"
+#include "leasehold/spec/run_spec.hpp"
 
 #include <functional>
 #include <memory>
@@ -12,20 +13,21 @@
 namespace leasehold::blocking {
 
 /// A run whose work is whatever the caller does between `begin` and `finish`.
-/// With `options.wait`, the wait for the lease goes on through outages.
+/// A wait for the lease goes on through outages.
 struct open_run {
   /// A callback that is told when the wait for the lease goes on because the
   /// work is paused or the store is unavailable.
   using wait_observer = std::function<void(const std::string& work_id, ec cause,
                                            const std::string& detail)>;
 
-  /// Asks for the lease, and returns at once. `options.cleanup` is ignored.
-  /// `options.grace`, the time that the work gets to stop, applies only once
-  /// the run has exceeded `options.time_limit`. A dry run is released as
-  /// unused, however it ends. `is_nested` is as in acquire_request.
-  static std::unique_ptr<open_job>
-  start(client& leases, std::string_view work_id, const run_options& options,
-        wait_observer on_wait, bool is_dry_run, bool is_nested);
+  /// Asks for the lease, and returns at once. `grace`, the time that the work
+  /// gets to stop, applies only once the run has exceeded its time limit. A dry
+  /// run is released as unused, however it ends.
+  static std::unique_ptr<open_job> start(client& leases,
+                                         std::string_view work_id,
+                                         leasehold::internal::run_spec spec,
+                                         const std::stop_token& stop,
+                                         duration grace, wait_observer on_wait);
 
   /// The actors of a client, for `open_lock`.
   static std::shared_ptr<host> host_of(client& leases);

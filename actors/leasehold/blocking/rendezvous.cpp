@@ -4,66 +4,16 @@
 #include "leasehold/caf_extensions/relay.hpp"
 #include "leasehold/protocol/run_end.hpp"
 #include "leasehold/renewal/hold.hpp"
-#include "leasehold/runner/periods.hpp"
 #include "leasehold/runner/runner.hpp"
-#include "leasehold/schedule/due_text.hpp"
 #include "leasehold/worker/stuck_work.hpp"
 
 #include <utility>
 
 namespace leasehold::blocking {
 
-namespace {
-
-/// The time that `options.due` names, or 0 without one; or why it is invalid.
-std::variant<std::int64_t, std::string>
-due_time_in(const run_options& options) {
-  if (options.again && options.due.empty() && options.every.empty()
-      && !options.once)
-    return "again repeats a run that has succeeded; also give every, once or "
-           "due";
-  if (options.due.empty())
-    return 0;
-  if (options.places != 0)
-    return "the places of a semaphore have no due times; leave out due or "
-           "places";
-  auto got
-    = leasehold::internal::parse_past_due(options.due, system_store_clock()());
-  if (!got)
-    return "due " + got.error().detail;
-  return *got;
-}
-
-/// The request for the RUNNER, or why that would refuse it. A refusal would
-/// reach nobody, since the request has no sender.
-std::expected<run_work, std::string> call_for(std::string_view work_id,
-                                              const run_options& options) {
-  auto due = due_time_in(options);
-  if (auto* why = std::get_if<std::string>(&due))
-    return std::unexpected{std::move(*why)};
-  run_work call{.work_id = std::string{work_id},
-                .wait = options.wait,
-                .poll = options.poll,
-                .timeout = options.timeout,
-                .at_most_every = options.at_most_every,
-                .places = options.places,
-                .due_us = std::get<std::int64_t>(due),
-                .every = options.every,
-                .once = options.once};
-  if (call.once || !call.every.empty())
-    if (auto got = leasehold::internal::spell_out(call, {}, options.again,
-                                                  system_store_clock()());
-        !got)
-      return std::unexpected{std::move(got.error())};
-  return call;
-}
-
-} // namespace
-
 runner_actor
-rendezvous::start(host& owner, std::string_view work_id,
-                  const run_options& options, const run_terms& terms,
-                  run_policy policy,
+rendezvous::start(host& owner, std::string_view work_id, run_spec spec,
+                  duration cleanup, duration grace, run_policy policy,
                   std::function<void(const assignment&)> on_start,
                   std::optional<leasehold::internal::foreign_work> foreign) {
   auto self = shared_from_this();
@@ -74,27 +24,23 @@ rendezvous::start(host& owner, std::string_view work_id,
     return self->offer(sys, std::move(job));
   };
   runner_options setup{owner.lease(),
-                       leasehold::internal::awaited(std::move(work)),
-                       options.cleanup, options.grace, owner.random};
+                       leasehold::internal::awaited(std::move(work)), cleanup,
+                       grace, owner.random};
   setup.policy = std::move(policy);
-  setup.policy.runs_again = options.again;
-  setup.policy.reads_dates = leasehold::internal::parse_date(options.due) != 0;
   setup.policy.repeat = [self](auto&, const run_report& got, bool) {
     self->answer(got);
     return std::nullopt;
   };
-  runner_actor runner{leasehold::internal::spawn_runner_impl(
-    owner.system(), std::move(setup), terms, nullptr, nullptr,
-    std::move(foreign))};
+  auto runner = leasehold::internal::spawn_runner_impl(
+    owner.system(), std::move(setup), nullptr, nullptr, std::move(foreign));
   runner->attach_functor([self](const caf::error& why) {
     self->answer(
       leasehold::internal::failed_run(code_of(why), leasehold::render(why)));
   });
-  if (auto call = call_for(work_id, options))
-    post_anon(runner, std::move(*call));
-  else
-    answer(leasehold::internal::failed_run(ec::invalid_argument, call.error()));
-  return runner;
+  post_anon(runner, leasehold::internal::run_once{
+                      std::string{work_id},
+                      std::make_shared<run_spec>(std::move(spec))});
+  return runner_actor{std::move(runner)};
 }
 
 caf::actor rendezvous::offer(caf::actor_system& sys, assignment job) {

@@ -4,9 +4,9 @@
 #pragma once
 
 #include "leasehold/blocking/host.hpp"
-#include "leasehold/protocol/run_terms.hpp"
 #include "leasehold/runner.hpp"
 #include "leasehold/slot/foreign_work.hpp"
+#include "leasehold/spec/run_spec.hpp"
 #include "leasehold/work.hpp"
 
 #include <condition_variable>
@@ -15,7 +15,7 @@
 
 namespace leasehold::blocking {
 
-using leasehold::internal::run_terms;
+using leasehold::internal::run_spec;
 
 /// Hands a job from its SLOT to the user's thread that does the work, and hands
 /// the result back. The SLOT's worker is a stand-in, which has no thread, and
@@ -24,13 +24,13 @@ using leasehold::internal::run_terms;
 class rendezvous : public std::enable_shared_from_this<rendezvous> {
 public:
   /// Spawns the RUNNER, the actor that performs the run; the caller must end
-  /// it. `on_start` runs in the SLOT, before `wait_for_job` gets the job. The
-  /// caller must act on `options.stop` itself.
-  runner_actor
-  start(host& owner, std::string_view work_id, const run_options& options,
-        const run_terms& terms, run_policy policy = {},
-        std::function<void(const assignment&)> on_start = {},
-        std::optional<leasehold::internal::foreign_work> foreign = {});
+  /// it. `on_start` runs in the SLOT, before `wait_for_job` gets the job.
+  /// `cleanup` and `grace` are as in run_options.
+  runner_actor start(host& owner, std::string_view work_id, run_spec spec,
+                     duration cleanup, duration grace, run_policy policy = {},
+                     std::function<void(const assignment&)> on_start = {},
+                     std::optional<leasehold::internal::foreign_work> foreign
+                     = {});
 
   /// Triggered once wait_for_job would not block.
   std::stop_token decided() const noexcept {

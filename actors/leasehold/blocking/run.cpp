@@ -52,6 +52,26 @@ struct pool_function {
 
 using on_grant = std::function<void(const token&, const prior&)>;
 
+actors::run_request request_of(const run_options& options) {
+  actors::run_request request{.every = options.every,
+                              .once = options.once,
+                              .at_most_every = options.at_most_every,
+                              .again = options.again,
+                              .afresh = options.afresh,
+                              .discard = options.discard,
+                              .places = options.places,
+                              .poll = options.poll,
+                              .timeout = options.timeout,
+                              .time_limit = options.time_limit,
+                              .progress_within = options.progress_within,
+                              .late_after = options.late_after};
+  if (!options.due.empty())
+    request.due = options.due;
+  if (options.wait)
+    request.wait = true;
+  return request;
+}
+
 /// Performs one run, with its work on the calling thread.
 run_report run_here(host& owner, std::string_view work_id,
                     const work_function& work, const run_options& options,
@@ -62,9 +82,14 @@ run_report run_here(host& owner, std::string_view work_id,
     return handoff->refusal();
   caf_scope scope;
   const std::string name{work_id};
-  auto terms = actors::terms_of(options, kind);
-  terms.is_nested = owner.holds->has(name);
-  auto runner = handoff->start(owner, work_id, options, terms);
+  auto request = request_of(options);
+  request.owner = kind;
+  request.nested = owner.holds->has(name);
+  auto spec = actors::resolve(request, actors::to_time(system_store_clock()()));
+  if (!spec)
+    return actors::failed_run(spec.error().code, spec.error().detail);
+  auto runner = handoff->start(owner, work_id, std::move(*spec),
+                               options.cleanup, options.grace);
   // Kill the `runner` actor on return, which also ends a run that is still
   // going on. After a normal exit message it would wait for its lease releases,
   // but waiting for those is the client's job.

@@ -79,7 +79,7 @@ void activation::conclude(const entity_state& before) {
   if (facts.source == result_source::work)
     x.reported = result;
   x.result = std::move(*result);
-  facts.terms.owner = run_owner::host;
+  facts.owner = run_owner::host;
   if (auto work = verdict_on(facts).work; work != x.result.code)
     x.result = {work, std::move(x.result.detail), {}};
   auto code = lost != ec::none ? lost : x.result.code;
@@ -234,7 +234,7 @@ void activation::release() {
   }
   auto facts = facts_in(result);
   facts.lost = lost;
-  facts.terms.owner = run_owner::host;
+  facts.owner = run_owner::host;
   auto verdict = verdict_on(facts);
   post(host.self, stop_request{tok_}).send(host.options.lease);
   // The entity waits this long for its release. After that, the LEASE goes on

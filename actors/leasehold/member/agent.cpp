@@ -8,7 +8,7 @@
 #include "leasehold/member/own_problems.hpp"
 #include "leasehold/member/timetable.hpp"
 #include "leasehold/protocol/call_repeats.hpp"
-#include "leasehold/unit/rerun.hpp"
+#include "leasehold/spec/rerun.hpp"
 
 #include <algorithm>
 #include <tuple>
@@ -299,7 +299,7 @@ void agent::answer_grant(orders::answer what) {
             : view_poller_.verdict(*x.id, how_.holder_id);
   if (why.code == ec::none)
     planner_.on_start(x);
-  what.start.note.list = removals_.list();
+  what.start.list = removals_.list();
   orders_.emplace_back(std::move(what));
 }
 

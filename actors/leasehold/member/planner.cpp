@@ -5,7 +5,7 @@
 #include "leasehold/fleet/row_finder.hpp"
 #include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/protocol/invariant.hpp"
-#include "leasehold/unit/old_state.hpp"
+#include "leasehold/unit/begin_run.hpp"
 
 namespace leasehold::fleet {
 
@@ -79,10 +79,12 @@ void planner::check(const unit& x, const internal::slot_asks& grant) {
         {grant.index, {ec::unavailable, got.detail}, {grant.number}});
     auto facts = facts_of(*own, record, &grant);
     auto plan = internal::plan_run(rules(), facts);
-    auto start
-      = internal::start_after(std::move(facts.past), grant.number, facts.now);
-    start.note = std::move(plan.note);
-    start.discards_state = plan.discards_state;
+    internal::slot_start start{
+      grant.number,
+      std::make_shared<internal::planned_run>(
+        std::move(plan.note),
+        std::make_shared<internal::unit_past>(std::move(facts.past)), facts.now,
+        plan.discards_state)};
     found_.checked.push_back(
       {grant.index,
        {plan.act == internal::next_run::action::run ? ec::none : ec::handover},

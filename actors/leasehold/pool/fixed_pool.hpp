@@ -39,7 +39,7 @@ caf::error prepare_pool(const caf::actor_system& sys, pool_options& options);
 
 /// Spawns a POOL with exactly these options: a lease_config does not override
 /// them. Without `options.current_failures`, the pool counts no failures.
-/// See run_terms for `takes_retired`.
+/// See held_as::run for `takes_retired`.
 /// @pre `check(options)` finds nothing.
 pool_actor spawn_fixed_pool(caf::actor_system& sys, pool_options options,
                             pool_watcher watcher = {},

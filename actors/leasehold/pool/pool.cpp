@@ -18,6 +18,21 @@ caf::error gone_error() {
 
 } // namespace
 
+namespace {
+
+run_request request_of(const pool_options& options, bool takes_retired) {
+  return {.owner = run_owner::service,
+          .pool = pool_times{options.fleet.schedule.has_value(),
+                             options.fleet.only_triggered, options.timing.rerun,
+                             options.timing.backoff},
+          .afresh = options.afresh,
+          .takes_retired = takes_retired,
+          .progress_within = options.progress_within,
+          .late_after = options.fleet.late_after};
+}
+
+} // namespace
+
 pool::pool(caf::actor_config& cfg, pool_options options, pool_watcher watcher,
            bool takes_retired)
   : pool_impl::base(cfg),
@@ -29,10 +44,6 @@ pool::pool(caf::actor_config& cfg, pool_options options, pool_watcher watcher,
              }),
     watches_(this), outlives_units_(options.outlives_units),
     watcher_(std::move(watcher)) {
-  auto terms = terms_of(options, run_owner::service);
-  terms.takes_retired = takes_retired;
-  terms.late_after = options.fleet.late_after;
-  terms.has_schedule = options.fleet.schedule || options.fleet.only_triggered;
   slot_options each{std::move(options.lease),
                     std::move(options.work),
                     options.timing,
@@ -40,11 +51,11 @@ pool::pool(caf::actor_config& cfg, pool_options options, pool_watcher watcher,
                     std::move(options.random),
                     true,
                     options.fleet.name,
-                    terms,
+                    request_of(options, takes_retired),
                     options.fleet.places != 0,
                     options.current_failures};
   each.current_timetable = options.fleet.current_timetable;
-  shared_ = share(std::move(each));
+  shared_ = with_defaults(std::move(each));
   auto* facts = fleet::facts_of(shared_->lease);
   if (auto& x = options.fleet; x.places != 0 && facts != nullptr)
     // A place of the semaphore gets twice the ttl, so that it outlasts the
@@ -65,7 +76,7 @@ pool::pool(caf::actor_config& cfg, pool_options options, pool_watcher watcher,
                      options.max_held, facts->ttl, shared_->timing.idle,
                      shared_->timing.rerun, shared_->random,
                      shared_->timing.backoff, shared_->failures,
-                     shared_->observer, shared_->terms.skips_retired()});
+                     shared_->observer, shared_->first_spec->skips_retired()});
   if (agent_)
     io_->after_answer = [this] { proceed(); };
   slots_.reserve(options.work_ids.size());
@@ -183,7 +194,7 @@ caf::result<pool_result> pool::run() {
   for (auto& x : permits_.units)
     if (auto& own = slots_[x.index];
         x.id != nullptr && !own.actor && !own.is_unread
-        && !(shared_->terms.skips_retired()
+        && !(shared_->first_spec->skips_retired()
              && x.state.phase == unit_phase::retired))
       enlist(x.index);
   end_enlisting();

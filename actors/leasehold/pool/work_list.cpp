@@ -132,7 +132,7 @@ void pool::erase(std::uint32_t index) {
 
 void pool::enlist(std::uint32_t index) {
   ++alive_;
-  if (!agent_ || !shared_->terms.skips_retired())
+  if (!agent_ || !shared_->first_spec->skips_retired())
     return start_slot(index);
   slots_[index].is_unread = true;
   unread_.push_back(*permits_.units[index].id);

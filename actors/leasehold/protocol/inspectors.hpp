@@ -200,7 +200,6 @@ LEASEHOLD_INSPECT(slot_sleeps, index, pause, cause)
 LEASEHOLD_INSPECT(slot_give_back, number, code, detail)
 LEASEHOLD_INSPECT(slot_interrupt, number, code, detail)
 LEASEHOLD_INSPECT(drop_hold, hold, cause, also, detail)
-LEASEHOLD_INSPECT(run_once, call)
 LEASEHOLD_INSPECT(run_report, tok, code, also, detail, recorded, lost, work,
                   reason)
 LEASEHOLD_INSPECT(find_host, work_id, holder_id, number)

@@ -8,6 +8,7 @@
 #include "leasehold/error.hpp"
 #include "leasehold/exit_mode.hpp"
 #include "leasehold/fleet/look_messages.hpp"
+#include "leasehold/protocol/call_repeats.hpp"
 #include "leasehold/run_note.hpp"
 #include "leasehold/token.hpp"
 
@@ -21,7 +22,8 @@
 
 namespace leasehold::internal {
 
-struct unit_ledger;
+struct planned_run;
+struct run_spec;
 
 /// Occupies a type ID that no message has. The IDs after it, which include
 /// those of the application, thus stay the same while a fleet is being
@@ -56,6 +58,15 @@ struct slot_go {
   std::shared_ptr<semaphore_place> place{};
 };
 
+/// To a RUNNER: a run_work whose options are resolved. RUNNER to SLOT: one
+/// attempt of such a call, then end.
+struct run_once {
+  std::string work_id;
+  std::shared_ptr<const run_spec> spec;
+  /// Only for a SLOT.
+  wait_style style{};
+};
+
 /// POOL or RUNNER to SLOT: cancel the acquire.
 struct slot_recall {
   ec code = ec::none;
@@ -79,23 +90,10 @@ struct slot_asks {
 /// The answer to slot_asks: start the work.
 struct slot_start {
   std::int64_t number = 0;
-  /// The details for the run's history entry: the time for which the run is
-  /// scheduled, and in `standing` the unit's failure count. If `standing` is
-  /// absent, the SLOT uses the failures that it has seen itself.
-  run_note note{};
-  /// Replaces what the grant says about the previous run. It is set if the
-  /// latest leases in the history were not used for work, and describes the
-  /// last run before them. Its `state` is not set.
-  std::optional<prior> found{};
-  /// Null if the record was not read, or the store keeps no ledger.
-  std::shared_ptr<const unit_ledger> ledger{};
-  /// See unit_past::is_ledger_outdated.
-  bool is_ledger_outdated = false;
-  /// See state_case.
-  std::int64_t round_us = 0;
-  std::int64_t now_us = 0;
-  /// Clear the stored state even without `afresh`.
-  bool discards_state = false;
+  /// Null if the unit's record was not read.
+  std::shared_ptr<const planned_run> plan{};
+  /// For run_note::list.
+  std::uint32_t list = 0;
 };
 
 /// The negative answer to slot_asks: release the grant unused.

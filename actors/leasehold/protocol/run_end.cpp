@@ -11,7 +11,7 @@ namespace {
 /// On a schedule, a permanent failure ends only the attempts for this due time.
 /// The unit runs again at the next one.
 ec permanent_failure(const run_facts& x) {
-  return x.terms.has_schedule ? ec::work_failed : ec::work_permanent;
+  return x.has_schedule ? ec::work_failed : ec::work_permanent;
 }
 
 /// Sets `work`, `is_overdue`, `lacks_result` and `reason` of the verdict.
@@ -21,7 +21,7 @@ exit_mode judge_work(const run_facts& x, run_verdict& out) {
   out.work = x.work == ec::work_permanent ? permanent_failure(x) : x.work;
   out.reason = x.reason;
   auto declared = is_declarable(x.declared) ? x.declared : exit_mode::none;
-  auto is_foreign = x.terms.owner == run_owner::foreign;
+  auto is_foreign = x.owner == run_owner::foreign;
   auto is_spoilt = (x.is_cut_short || x.is_stalled) && did_not_fail(x.work);
   if (is_spoilt)
     out.work = ec::work_failed;
@@ -62,7 +62,7 @@ exit_mode judge_work(const run_facts& x, run_verdict& out) {
   auto has_ended_unasked
     = out.reason == release_reason::none && x.lost == ec::none;
   if (x.source == result_source::exit && out.work == ec::none
-      && has_ended_unasked && x.terms.owner != run_owner::host) {
+      && has_ended_unasked && x.owner != run_owner::host) {
     out.lacks_result = true;
     out.work = permanent_failure(x);
   }
@@ -78,14 +78,13 @@ void judge_held(const run_facts& x, exit_mode declared, run_verdict& out) {
   }
   // With `afresh`, not even a singleton that was stopped is `finished`. Some
   // stores keep no release reasons, so the successor would clear the state.
-  auto is_stopped
-    = out.reason != release_reason::none
-      && (x.terms.owner != run_owner::host || x.terms.is_afresh());
+  auto is_stopped = out.reason != release_reason::none
+                    && (x.owner != run_owner::host || x.is_afresh);
   out.release = declared != exit_mode::none           ? declared
                 : out.work == ec::none && !is_stopped ? exit_mode::finished
                 : out.work == ec::retire              ? exit_mode::retired
                                                       : exit_mode::abandoned;
-  if (out.release == exit_mode::retired && x.terms.never_retires)
+  if (out.release == exit_mode::retired && x.never_retires)
     out.release = exit_mode::finished;
   // The final state is not stored either, or the next run would skip the work
   // of the transaction.
@@ -96,7 +95,7 @@ void judge_held(const run_facts& x, exit_mode declared, run_verdict& out) {
     out.result = x.uncommitted;
     return;
   }
-  if (x.unstored != ec::none && !x.has_state && x.terms.owner != run_owner::host
+  if (x.unstored != ec::none && !x.has_state && x.owner != run_owner::host
       && is_success(out.release, out.reason)) {
     out.work = ec::work_failed;
     out.release = exit_mode::abandoned;
@@ -105,8 +104,7 @@ void judge_held(const run_facts& x, exit_mode declared, run_verdict& out) {
   auto is_denied = did_not_fail(x.work) && declared == exit_mode::none
                    && out.release == exit_mode::abandoned;
   if (is_denied && out.result == ec::none
-      && (x.terms.owner == run_owner::caller
-          || x.terms.owner == run_owner::foreign))
+      && (x.owner == run_owner::caller || x.owner == run_owner::foreign))
     out.result = ec::cancelled;
   // The work will run again, and would repeat all steps without its checkpoint.
   if (!x.has_state || (x.is_cut_short && did_not_fail(x.work))

@@ -8,8 +8,8 @@
 #include "leasehold/error.hpp"
 #include "leasehold/exit_mode.hpp"
 #include "leasehold/protocol/private_messages.hpp"
-#include "leasehold/protocol/run_terms.hpp"
 #include "leasehold/run_note.hpp"
+#include "leasehold/spec/run_spec.hpp"
 #include "leasehold/work_result.hpp"
 
 namespace leasehold::internal {
@@ -77,7 +77,12 @@ struct run_facts {
 
   // -- the rules of this run --------------------------------------------------
 
-  run_terms terms = {};
+  run_owner owner = run_owner::service;
+  /// These two are those of the run_spec.
+  bool has_schedule = false;
+  bool is_afresh = false;
+  /// Work that retires is released as finished, which no sweep deletes.
+  bool never_retires = false;
   /// The unit was retired before this run.
   bool was_retired = false;
 

@@ -22,6 +22,7 @@ LEASEHOLD_LOCAL_MESSAGE(leasehold::internal::reuse_lock)
 LEASEHOLD_LOCAL_MESSAGE(leasehold::internal::look_request)
 LEASEHOLD_LOCAL_MESSAGE(leasehold::internal::look_reply)
 // These stay in one process, because a SLOT is in the process of its POOL.
+LEASEHOLD_LOCAL_MESSAGE(leasehold::internal::run_once)
 LEASEHOLD_LOCAL_MESSAGE(leasehold::internal::slot_go)
 LEASEHOLD_LOCAL_MESSAGE(leasehold::internal::slot_asks)
 LEASEHOLD_LOCAL_MESSAGE(leasehold::internal::slot_start)

@@ -105,9 +105,10 @@ spawned<leader_actor> spawn_leader(caf::actor_system& sys,
   runner_options setup{options.lease, options.work,   options.cleanup,
                        options.grace, options.random, options.obeys_wishes,
                        options.policy};
+  setup.afresh = false;
+  setup.progress_within = options.progress_within;
   return leader_actor{internal::spawn_runner_impl(
     sys, std::move(setup),
-    internal::terms_of(options, internal::run_owner::service),
     stream_events_to(
       {std::bind_front(internal::tell_as_election, options.observer)}),
     internal::term_end{options})};

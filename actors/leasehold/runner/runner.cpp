@@ -11,15 +11,13 @@
 #include "leasehold/protocol/batch_queue.hpp"
 #include "leasehold/protocol/invariant.hpp"
 #include "leasehold/protocol/run_end.hpp"
-#include "leasehold/runner/periods.hpp"
 #include "leasehold/runner/runner.hpp"
-#include "leasehold/runner/start_plan.hpp"
-#include "leasehold/schedule/due_text.hpp"
 #include "leasehold/settings/overrides.hpp"
 #include "leasehold/slot/slot.hpp"
 #include "leasehold/support/shared_holder.hpp"
 #include "leasehold/unit/due_reading.hpp"
 #include "leasehold/unit/past.hpp"
+#include "leasehold/unit/single_run.hpp"
 
 #include <algorithm>
 #include <cstdint>
@@ -47,20 +45,13 @@ namespace internal {
 class runner : public runner_impl::base {
 public:
   runner(caf::actor_config& cfg, std::shared_ptr<const slot_options> options,
-         run_policy policy, term_handler on_term)
+         run_request common, run_policy policy, term_handler on_term)
     : runner_impl::base(cfg), options_(std::move(options)),
-      policy_(std::move(policy)), on_term_(std::move(on_term)),
-      is_leader_(on_term_ != nullptr) {
-    auto* facts = fleet::facts_of(options_->lease);
-    if (facts == nullptr
-        || !(options_->obeys_wishes || policy_.explains_losses))
-      return;
-    holder_id_ = facts->holder_id;
-    if (!io_.emplace(this, *facts).store())
-      io_.reset();
-    else if (options_->obeys_wishes)
-      poller_.emplace(*io_, wish_prefix, poll_interval,
-                      [this](auto& news) { on_wishes(news); });
+      common_(std::move(common)), policy_(std::move(policy)),
+      on_term_(std::move(on_term)), is_leader_(on_term_ != nullptr) {
+    connect_to_store();
+    common_.owner = is_leader_ ? run_owner::service : run_owner::caller;
+    common_.obeys_wishes = poller_.has_value();
   }
 
   const char* name() const override {
@@ -72,6 +63,7 @@ protected:
     return exit_aware(
       this, [this](const caf::exit_msg& x) { wind_down(x.reason); },
       [this](run_work& x) { return accept(std::move(x)); },
+      [this](run_once& x) { return accept(std::move(x.work_id), *x.spec, 0); },
       [this](const stop_runs& x) { stop(x.ticket, x.how); },
       [this](elect& x) {
         return accept({std::move(x.name), x.wait, x.poll, x.timeout, x.ticket});
@@ -116,8 +108,6 @@ private:
   /// ("wishes"), and between attempts during an outage.
   static constexpr duration poll_interval = std::chrono::seconds{1};
 
-  static constexpr std::int64_t second_us = 1'000'000;
-
   /// How long to wait until the store has the history note about a lost lease.
   /// The time is short, since an outage of the store may be why it was lost.
   static constexpr duration loss_note_timeout = std::chrono::milliseconds{500};
@@ -136,13 +126,11 @@ private:
 
   struct call {
     std::uint32_t id = 0;
-    run_work request;
+    std::string work_id;
+    /// A date in it is replaced by its due time before the first attempt.
+    run_spec spec;
+    std::uint64_t ticket = 0;
     caf::typed_response_promise<run_result> promise;
-    /// Those of the RUNNER, with the terms that `every` or `once` implies.
-    std::shared_ptr<const slot_options> options;
-    bool waits_for_resume = false;
-    /// Whether `request.due_us` is a date that has yet to be read.
-    bool has_date = false;
     call_stage stage = call_stage::resting;
     /// The call's SLOT. Set in the stages `attempting` and `admitting`.
     slot_impl actor{};
@@ -157,43 +145,43 @@ private:
     bool is_stopped = false;
   };
 
+  void connect_to_store() {
+    auto* facts = fleet::facts_of(options_->lease);
+    if (facts == nullptr
+        || !(options_->obeys_wishes || policy_.explains_losses))
+      return;
+    holder_id_ = facts->holder_id;
+    if (!io_.emplace(this, *facts).store())
+      io_.reset();
+    else if (options_->obeys_wishes)
+      poller_.emplace(*io_, wish_prefix, poll_interval,
+                      [this](auto& news) { on_wishes(news); });
+  }
+
   // -- accepting, stopping and tracking calls ---------------------------------
 
   caf::result<run_result> accept(run_work request) {
     if (exit_reason_)
       return ended();
-    auto options = options_;
-    auto waits_for_resume = policy_.waits_for_resume && request.wait;
-    auto is_date = policy_.reads_dates && is_midnight(request.due_us);
-    if (request.once || !request.every.empty()) {
-      auto own = std::make_shared<slot_options>(*options_);
-      auto now_us = own->terms.called_us;
-      auto got = spell_out(std::move(request), own->terms, policy_.runs_again,
-                           now_us != 0 ? now_us : system_store_clock()());
-      if (!got)
-        return fail(ec::invalid_argument, std::move(got.error()));
-      request = std::move(got->call);
-      own->terms = std::move(got->terms);
-      is_date = got->is_date;
-      options = std::move(own);
-    }
-    if (request.due_us != 0
-        && (!poller_ || request.places != 0 || request.due_us < second_us
-            || request.due_us > fleet::latest_alarm_us))
-      return fail(ec::invalid_argument,
-                  "due_us " + std::to_string(request.due_us)
-                    + " cannot be used; it needs a time after 1970, "
-                      "obeys_wishes, and no places");
-    request.due_us -= request.due_us % second_us;
+    auto spec
+      = resolve(request_of(common_, request), to_time(system_store_clock()()));
+    if (!spec)
+      return fail(spec.error().code, std::move(spec.error().detail));
+    return accept(std::move(request.work_id), std::move(*spec), request.ticket);
+  }
+
+  caf::result<run_result> accept(std::string work_id, run_spec spec,
+                                 std::uint64_t ticket) {
+    if (exit_reason_)
+      return ended();
     is_hurried_ = false;
     do
       ++last_id_;
     while (calls_.contains(last_id_));
     auto promise = make_response_promise<run_result>();
-    tickets_.emplace(request.ticket, last_id_);
-    begin_run(calls_[last_id_]
-              = {last_id_, std::move(request), promise, std::move(options),
-                 waits_for_resume, is_date});
+    tickets_.emplace(ticket, last_id_);
+    begin_next_run(calls_[last_id_] = {last_id_, std::move(work_id),
+                                       std::move(spec), ticket, promise});
     return promise;
   }
 
@@ -221,7 +209,7 @@ private:
       x.promise.deliver(run_result{got.recorded, got.tok.number()});
     else
       x.promise.deliver(fail(got.code, std::move(got.detail), got.also));
-    tickets_.erase({x.request.ticket, x.id});
+    tickets_.erase({x.ticket, x.id});
     calls_.erase(calls_.find(x.id));
     quit_if_done();
   }
@@ -290,15 +278,15 @@ private:
     else if (x.stage == call_stage::retrying)
       prepare(x, time_left(x));
     else if (policy_.repeat)
-      begin_run(x);
+      begin_next_run(x);
     else
       answer(x);
   }
 
   // -- the stages of a call before its lease is granted -----------------------
 
-  void begin_run(call& x) {
-    auto timeout = std::min(x.request.timeout, max_duration);
+  void begin_next_run(call& x) {
+    auto timeout = std::min(x.spec.wait.timeout, max_duration);
     x.awaits_holder = false;
     x.began = clock().now();
     x.deadline = timeout > duration::zero() ? clock().now() + timeout
@@ -307,7 +295,8 @@ private:
   }
 
   void prepare(call& x, duration timeout) {
-    if (x.has_date)
+    if (const auto* named = x.spec.named_time();
+        named != nullptr && named->is_date)
       read_date(x);
     else if (poller_
              && (policy_.reads_wishes_first || obstacle_to(x) != nullptr))
@@ -320,21 +309,22 @@ private:
   void read_date(call& first) {
     enter(first, call_stage::reading);
     list_for(first, fleet::view_query(), [this](call& x, auto& members) {
-      list_for(x, internal::past_query(x.request.work_id),
+      list_for(x, past_query(x.work_id),
                [this, all = fleet::to_view(members)](call& y, auto& own) {
                  if (own.rows.empty())
-                   own.rows.emplace_back().work_id = y.request.work_id;
+                   own.rows.emplace_back().work_id = y.work_id;
                  take_date(y, all, own.rows.front());
                });
     });
   }
 
   void take_date(call& x, const fleet::view& all, const backend::row& record) {
-    auto got = internal::read_date(to_time(x.request.due_us), all, record);
+    auto& named = *x.spec.named_time();
+    auto got = internal::read_date(named.due, all, record);
     if (!got)
       return end_run(x, failed_run(got.error().code, got.error().detail));
-    x.request.due_us = to_us(*got);
-    x.has_date = false;
+    named.due = *got;
+    named.is_date = false;
     prepare(x, time_left(x));
   }
 
@@ -361,7 +351,7 @@ private:
       auto& why = poller_->failure();
       return on_report(x, failed_run(why.code, why.detail, why.also));
     }
-    auto veto = fleet::veto_of(obstacle_to(x), x.request.work_id);
+    auto veto = fleet::veto_of(obstacle_to(x), x.work_id);
     if (veto.code == ec::none)
       return attempt(x, time_left(x));
     auto refusal
@@ -378,31 +368,34 @@ private:
   /// never probes, because it often serves as a lock and must keep its position
   /// among the waiters.
   bool is_probe(const call& x) const {
-    return x.request.wait && policy_.on_wait && !x.awaits_holder
+    return x.spec.wait.waits_at_all() && policy_.on_wait && !x.awaits_holder
            && !options_->foreign;
   }
 
   void attempt(call& x, duration timeout) {
     enter(x, call_stage::attempting);
-    auto request = x.request;
-    auto style = x.options->terms.owner == run_owner::service && request.wait
+    auto spec = std::make_shared<run_spec>(x.spec);
+    auto& wait = spec->wait;
+    auto style = spec->owner == run_owner::service && wait.waits_at_all()
                    ? wait_style::standby
-                   : style_for(request.wait, request.poll);
-    if (request.poll <= duration::zero())
-      request.poll = policy_.slowest_poll;
-    request.wait = request.wait && !is_probe(x);
-    // Only a reader or a place may have to wait even in a probe.
-    auto is_joint = options_->terms.is_reader || request.places != 0;
-    request.timeout = is_probe(x) && !is_joint ? duration::zero() : timeout;
+                   : style_for(wait.waits_at_all(), wait.poll);
+    if (wait.poll <= duration::zero())
+      wait.poll = policy_.slowest_poll;
+    wait.timeout = timeout;
+    if (is_probe(x)) {
+      wait.waits = wait_rule::patience::none;
+      // Only a reader or a place may have to wait even in a probe.
+      if (!spec->is<held_as::reader>() && !spec->is<held_as::place>())
+        wait.timeout = duration::zero();
+    }
     x.number = 0;
-    x.actor = spawn<slot>(request.work_id, x.id, slot_keeper{},
-                          poller_ ? slot_admission{runner_impl{this}}
-                                  : slot_admission{},
-                          x.options);
+    x.actor = spawn<slot>(
+      x.work_id, x.id, slot_keeper{},
+      poller_ ? slot_admission{runner_impl{this}} : slot_admission{}, options_);
     // No timeout: work may take days, and a SLOT answers also when it fails.
     // It is no request of this actor, since CAF searches those one by one.
     ask_then<run_report>(
-      x.actor, run_once{std::move(request), style},
+      x.actor, run_once{{}, std::move(spec), style},
       [this, alive = runner_impl{this}, id = x.id](auto got) {
         reports_.push(alive, {id, std::move(got)}, nullptr);
       });
@@ -418,8 +411,9 @@ private:
   void on_report(call& x, run_report got) {
     x.actor = nullptr;
     auto code = got.tok.empty() ? got.code : ec::none;
-    if (code == ec::not_due && x.request.once && got.also != ec::retire)
-      got.detail = printable(x.request.work_id)
+    if (code == ec::not_due && x.spec.runs<when::once>()
+        && got.also != ec::retire)
+      got.detail = printable(x.work_id)
                    + " has already succeeded; to repeat it, use run --again, "
                      "or `again` in code";
     // Report a failure of the store. `deadline_exceeded` at the call's own
@@ -428,7 +422,7 @@ private:
         && (code != ec::deadline_exceeded || clock().now() < x.deadline))
       options_->observer->on_event(
         {.kind = event_kind::slot_backoff,
-         .work_id = x.request.work_id,
+         .work_id = x.work_id,
          .result = {.code = code, .detail = got.detail}});
     if (poller_ && (code == ec::paused || code == ec::handover))
       decide(x);
@@ -436,8 +430,8 @@ private:
       attempt(x, time_left(x));
     else if (is_outage(code) && outlasts_outage(x) && waits_after(x, got))
       enter(x, call_stage::retrying, clock().now() + poll_interval);
-    else if (is_outage(code) && policy_.waits_out_outages && x.request.wait
-             && x.is_stopped)
+    else if (is_outage(code) && policy_.waits_out_outages
+             && x.spec.wait.waits_at_all() && x.is_stopped)
       // The call would have waited out the outage, so report the stop instead.
       end_run(x, stopped_before_start());
     else
@@ -457,16 +451,17 @@ private:
 
   /// Whether the call keeps waiting after this refusal. If so, tells on_wait.
   bool waits_after(call& x, const run_report& refusal) {
-    if (!x.request.wait || x.is_stopped || clock().now() >= x.deadline
-        || refusal.also == ec::already_locked)
+    if (!x.spec.wait.waits_at_all() || x.is_stopped
+        || clock().now() >= x.deadline || refusal.also == ec::already_locked)
       return false;
     if (refusal.code == ec::paused && x.awaits_holder)
       return true;
-    if (refusal.code == ec::paused && !x.waits_for_resume)
+    if (refusal.code == ec::paused
+        && x.spec.wait.waits != wait_rule::patience::for_holder_and_pause)
       return false;
     x.awaits_holder = refusal.code == ec::lease_held;
     if (policy_.on_wait)
-      policy_.on_wait(x.request.work_id, refusal.code, refusal.detail);
+      policy_.on_wait(x.work_id, refusal.code, refusal.detail);
     return true;
   }
 
@@ -481,7 +476,7 @@ private:
   // -- obeying wishes: operators' requests to pause, hand over or drain -------
 
   const fleet::wish* obstacle_to(const call& x) const {
-    return fleet::obstacle(poller_->seen(), x.request.work_id, holder_id_);
+    return fleet::obstacle(poller_->seen(), x.work_id, holder_id_);
   }
 
   /// Puts the call into `stage`, reads the wishes from the store, and then
@@ -502,43 +497,49 @@ private:
       return;
     auto& x = pos->second;
     if ((what.state == 0 && (what.is_new || !policy_.keeps_schedule))
-        || x.request.places != 0 || options_->terms.is_lock)
-      return admit(x, {{what.number}});
-    io_->list(internal::past_query(x.request.work_id),
+        || x.spec.is_lock())
+      return admit(x, {what.number});
+    io_->list(past_query(x.work_id),
               [this, what, asker = x.actor.id()](const backend::listing& got) {
                 auto own = calls_.find(what.index);
-                if (own == calls_.end() || !own->second.actor
-                    || own->second.actor.id() != asker)
-                  return;
-                auto& whom = own->second;
-                // A store in memory may have a simulated clock.
-                auto own_us = is_in_memory(io_->store())
-                                ? got.now_us
-                                : system_store_clock()();
-                auto plan = plan_start(whom.request, what, whom.options->terms,
-                                       policy_, got, own_us);
-                if (plan.refusal.code == ec::none)
-                  admit(whom, plan);
-                else
-                  answer_grant(whom.actor, plan.start, plan.refusal);
+                if (own != calls_.end() && own->second.actor
+                    && own->second.actor.id() == asker)
+                  on_record(own->second, what, got);
               });
   }
 
-  void admit(call& whom, const start_plan& plan) {
-    read_wishes(whom, call_stage::admitting, [this, plan](call& x) {
+  void on_record(call& x, const slot_asks& grant, const backend::listing& got) {
+    // A store in memory may have a simulated clock.
+    auto own_us
+      = is_in_memory(io_->store()) ? got.now_us : system_store_clock()();
+    auto plan = plan_single_run(
+      x.spec, {x.work_id, got, if_set(grant.state), to_time(own_us)});
+    if (plan)
+      admit(x, {grant.number, std::make_shared<planned_run>(std::move(*plan))});
+    else
+      answer_grant(x.actor, {grant.number},
+                   {plan.error().code, plan.error().detail});
+  }
+
+  void admit(call& whom, const slot_start& start) {
+    read_wishes(whom, call_stage::admitting, [this, start](call& x) {
       enter(x, call_stage::attempting);
-      x.number = plan.start.number;
-      auto veto = poller_->verdict(x.request.work_id, holder_id_);
+      x.number = start.number;
+      auto veto = poller_->verdict(x.work_id, holder_id_);
       // Unlike an outage, a refusal to list the pauses ends the call.
       if (auto why = poller_->failure().code;
           !is_outage(why) && why != ec::none)
         veto.code = why;
-      auto is_dry_run = options_->terms.is_dry_run;
-      if (veto.code == ec::none && !plan.warning.empty())
-        (policy_.on_old_state ? policy_.on_old_state : log_line)(
-          (is_dry_run ? "a real run of " : "") + plan.warning);
-      answer_grant(x.actor, plan.start, std::move(veto));
+      if (veto.code == ec::none && start.plan)
+        warn_of_discard(x, *start.plan);
+      answer_grant(x.actor, start, std::move(veto));
     });
+  }
+
+  /// The policy's callbacks run only in this actor, so the SLOT cannot do this.
+  void warn_of_discard(const call& x, const planned_run& plan) const {
+    if (auto text = discard_warning(x.spec, plan, x.work_id); !text.empty())
+      (policy_.on_old_state ? policy_.on_old_state : log_line)(text);
   }
 
   void on_wishes(const fleet::view_poller::news& news) {
@@ -556,7 +557,7 @@ private:
   }
 
   void review_slot(const call& x) {
-    auto& work_id = x.request.work_id;
+    auto& work_id = x.work_id;
     auto* cause
       = x.number == 0
           ? obstacle_to(x)
@@ -596,16 +597,18 @@ private:
     io_->list({.work_id = x.report.tok.work_id()},
               [this, &x](const backend::listing& got) {
                 if (got.code == ec::none)
-                  x.report.detail = describe_successor(got.rows);
+                  x.report.detail = describe_successor(x, got.rows);
                 rest(x);
               });
   }
 
-  std::string describe_successor(const std::vector<backend::row>& rows) const {
+  std::string describe_successor(const call& x,
+                                 const std::vector<backend::row>& rows) const {
     if (rows.empty())
       return "its record was deleted; nobody holds it now";
     // The record of a shared lock may name another reader.
-    if (options_->terms.is_reader && is_shared_holder(rows.front().holder_id))
+    if (x.spec.is<held_as::reader>()
+        && is_shared_holder(rows.front().holder_id))
       return "it was revoked (leasehold break), or other readers have opened "
              "it anew";
     if (rows.front().holder_id == holder_id_)
@@ -622,7 +625,7 @@ private:
         time > duration::zero())
       pause = time;
     if (policy_.repeat)
-      pause = policy_.repeat(x.request.work_id, x.report, x.is_stopped);
+      pause = policy_.repeat(x.work_id, x.report, x.is_stopped);
     if (!pause || x.is_stopped)
       return answer(x);
     enter(x, call_stage::resting,
@@ -630,6 +633,8 @@ private:
   }
 
   std::shared_ptr<const slot_options> options_;
+  /// What the RUNNER's options say about each `run_work`.
+  run_request common_;
   run_policy policy_;
   term_handler on_term_;
   const bool is_leader_;
@@ -655,25 +660,20 @@ private:
 };
 
 runner_impl spawn_runner_impl(caf::actor_system& sys, runner_options options,
-                              const run_terms& terms, event_stream_ptr observer,
-                              term_handler on_term,
+                              event_stream_ptr observer, term_handler on_term,
                               std::optional<foreign_work> foreign) {
+  auto common = request_of(options);
   slot_timing timing{.cleanup = options.cleanup, .grace = options.grace};
   slot_options shared{
     std::move(options.lease), std::move(options.work),   timing,
     std::move(observer),      std::move(options.random), options.obeys_wishes};
-  shared.terms = terms;
-  shared.terms.late_after
-    = std::clamp(terms.late_after, duration::zero(), max_duration);
   shared.foreign = std::move(foreign);
   shared.reports_outages = options.policy.waits_out_outages;
   shared.waits_for_release = options.policy.waits_for_release;
   if (!on_term)
-    shared.failures = [limit = terms.time_limit] {
-      return failure_policy{.time_limit = limit};
-    };
-  return sys.spawn<runner>(share(std::move(shared)), std::move(options.policy),
-                           std::move(on_term));
+    shared.failures = [] { return failure_policy{}; };
+  return sys.spawn<runner>(with_defaults(std::move(shared)), std::move(common),
+                           std::move(options.policy), std::move(on_term));
 }
 
 } // namespace internal
@@ -685,9 +685,7 @@ spawned<runner_actor> spawn_runner(caf::actor_system& sys,
   if (auto err = internal::apply_overrides(
         sys, {{"cleanup", &options.cleanup}, {"grace", &options.grace}}))
     return err;
-  auto terms = internal::terms_of(options, internal::run_owner::caller);
-  return runner_actor{
-    internal::spawn_runner_impl(sys, std::move(options), terms)};
+  return runner_actor{internal::spawn_runner_impl(sys, std::move(options))};
 }
 
 } // namespace leasehold

@@ -4,13 +4,15 @@
 #pragma once
 
 #include "leasehold/leader.hpp"
-#include "leasehold/protocol/run_terms.hpp"
 #include "leasehold/slot/foreign_work.hpp"
+#include "leasehold/spec/resolve.hpp"
 
 namespace leasehold::internal {
 
 using runner_impl
   = actor_with<caf::result<run_result>(run_work), caf::result<void>(stop_runs),
+               // From callers that have resolved their options themselves.
+               caf::result<run_result>(run_once),
                // The requests that the actor serves as a LEADER.
                caf::result<run_result>(elect), caf::result<void>(resign),
                // `slot_asks` and a batch of reports come from SLOTs, and `wake`
@@ -24,13 +26,18 @@ using runner_impl
 using term_handler
   = std::function<duration(const run_report&, bool is_stopped)>;
 
-/// `terms` replaces the fields of `options` that it has too. The options must
-/// be valid.
+/// The options must be valid. Those about a single run, such as `afresh`, do
+/// not apply to a `run_once`, which has its own.
 runner_impl spawn_runner_impl(caf::actor_system& sys, runner_options options,
-                              const run_terms& terms,
                               event_stream_ptr observer = nullptr,
                               term_handler on_term = nullptr,
                               std::optional<foreign_work> foreign = {});
+
+/// The part of a request that a RUNNER's options give.
+run_request request_of(const runner_options& options);
+
+/// Completes that part by a call.
+run_request request_of(run_request common, const run_work& call);
 
 /// Whether a term has ended with a release, and its work has not failed.
 bool is_relinquished(const run_report& got);

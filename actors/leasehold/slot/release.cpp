@@ -49,7 +49,7 @@ void slot::conclude() {
   if (verdict.release != exit_mode::none)
     return release();
   // A place that was revoked still has its stake in the name.
-  if (x.lost == ec::fenced && single_ && single_->call.places != 0)
+  if (x.lost == ec::fenced && single_ && single_->spec->is<held_as::place>())
     post_anon(options_->lease,
               release_request{x.held.tok, exit_mode::finished});
   // The lease is left to lapse although this process lives. Write the failure
@@ -82,8 +82,10 @@ run_note slot::note() const {
 run_note slot::with_run_details(run_note result) const {
   if (!single_)
     return with_start(std::move(result), run_->start);
-  result.period = single_->call.at_most_every;
-  for (auto limit : {options_->pace().late_after, run_->start.late_after})
+  const auto& own = *single_->spec;
+  result.period = own.min_gap().value_or(duration::zero());
+  for (auto limit : {own.limits.late_after.value_or(duration::zero()),
+                     run_->start.late_after})
     if (result.late_after == duration::zero())
       result.late_after = limit;
   result.due_us = run_->start.due_us;
@@ -99,7 +101,7 @@ void slot::release() {
   x.repeats = make_repeats();
   x.repeats->is_given_up = state_.stop == stop_mode::now;
   last_calls calls{x.held.tok, std::move(x.result->state), note(), x.repeats};
-  calls.standing = std::move(x.standing);
+  calls.standing = std::move(x.ledger);
   if (x.count_without_state)
     calls.note_without_state = x.count_without_state->note;
   x.answered = std::make_shared<run_facts>();
@@ -179,15 +181,14 @@ void slot::settle() {
        .tok = tok,
        .result = {.code = verdict.result, .detail = detail}});
   tally_ = verdict.is_permanent && ended->count && !has_given_up_
-               && !options_->pace().has_schedule
-               && verdict.tally == run_tally::failed
+               && !spec()->has_schedule() && verdict.tally == run_tally::failed
              ? run_tally::failed_again
              : verdict.tally;
   step(
     unit_events::released{verdict.result, verdict.recorded, verdict.has_obeyed},
     {tok, verdict.result, verdict.also, detail, verdict.recorded, verdict.lost,
      verdict.work, verdict.reason},
-    due_.at_us != 0 ? std::nullopt : std::optional{options_->pace().rerun});
+    due_.at_us != 0 ? std::nullopt : std::optional{spec()->pauses.rerun});
 }
 
 } // namespace leasehold::internal

@@ -5,6 +5,8 @@
 #include "leasehold/lease_actor.hpp"
 #include "leasehold/protocol/invariant.hpp"
 #include "leasehold/retry.hpp"
+#include "leasehold/spec/rerun.hpp"
+#include "leasehold/unit/single_run.hpp"
 #include "leasehold/worker/family.hpp"
 #include "leasehold/worker/start.hpp"
 
@@ -21,20 +23,39 @@ using namespace std::chrono_literals;
 // After an outage, a SLOT waits this long to ask again if its work may start.
 constexpr duration wishes_retry = 500ms;
 
+/// The options of a pool cannot be refused, and name no time.
+run_spec_ptr spec_of_pool(const run_request& request) {
+  return std::make_shared<run_spec>(resolve(request, {}).value());
+}
+
 } // namespace
 
-std::shared_ptr<const slot_options> share(slot_options options) {
+run_spec_ptr slot_options::spec() const {
+  if (!current_timetable || !request)
+    return first_spec;
+  auto times = current_timetable();
+  auto current = *request;
+  current.pool = {times.schedule.has_value(), times.only_triggered, times.rerun,
+                  times.backoff};
+  current.late_after = times.late_after;
+  return spec_of_pool(current);
+}
+
+std::shared_ptr<const slot_options> with_defaults(slot_options options) {
   auto& timing = options.timing;
   auto fill = [](duration& x, duration fallback) {
     x = x <= duration::zero() ? fallback : std::min(x, max_duration);
   };
   fill(timing.idle, 1s);
-  options.terms.has_rerun = timing.rerun > 0s;
   timing.rerun = rerun_in_force(timing.rerun);
   fill(timing.backoff, 1s);
   fill(timing.cleanup, 5s);
   timing.grace = std::clamp(timing.grace, duration::zero(), max_duration);
   timing.finish = std::clamp(timing.finish, duration::zero(), max_duration);
+  if (auto& request = options.request; request && request->pool) {
+    request->pool->backoff = timing.backoff;
+    options.first_spec = spec_of_pool(*request);
+  }
   if (!options.observer)
     options.observer = stream_events_to({});
   if (!options.random)
@@ -84,11 +105,11 @@ slot::behavior_type slot::make_behavior() {
     [this](run_once& request) -> caf::result<run_report> {
       auto promise = make_response_promise<run_report>();
       single_ = std::make_unique<single_run>();
-      single_->call = std::move(request.call);
+      single_->spec = std::move(request.spec);
       single_->style = request.style;
       single_->promise = promise;
       state_.once = true;
-      step(unit_events::permit{single_->call.wait});
+      step(unit_events::permit{single_->spec->wait.waits_at_all()});
       return promise;
     },
     [this](const slot_stop& x) { on_stop(x.how); },
@@ -97,9 +118,9 @@ slot::behavior_type slot::make_behavior() {
         single_->recall = std::move(x.detail);
       step(unit_events::recall{x.code});
     },
-    [this](slot_start& x) {
+    [this](const slot_start& x) {
       if (is_current(x.number) && state_.phase == unit_phase::checking)
-        begin_attempt(std::move(x));
+        begin_attempt(x);
     },
     [this](const slot_give_back& x) {
       if (is_current(x.number))
@@ -395,32 +416,29 @@ void slot::acquire() {
   request.work_id = work_id_;
   request.wait = state_.waits;
   request.ticket = ticket_;
-  auto terms = terms_in_force();
-  request.skips_retired = terms.skips_retired();
-  request.is_nested = terms.is_nested;
-  request.is_run = !terms.is_lock && !terms.is_dry_run;
+  auto own = spec();
+  request.skips_retired = own->skips_retired();
+  request.is_nested = own->wait.is_nested;
+  request.is_run = own->is<held_as::run>();
   request.repeats = !single_ || !request.wait   ? acquire_repeats::in_doubt
                     : options_->reports_outages ? acquire_repeats::never
                                                 : acquire_repeats::always;
   if (single_) {
-    request.poll = single_->call.poll;
+    request.poll = own->wait.poll;
     request.style = single_->style;
-    request.places = single_->call.places;
-    request.timeout = single_->call.timeout;
-    request.due.since_begin
-      = std::clamp(single_->call.at_most_every, duration::zero(), max_duration);
-    // Any success has begun after the first microsecond.
-    request.due.at_us = terms.skips_succeeded ? 1 : 0;
+    request.places = own->places();
+    request.timeout = own->wait.timeout;
+    request.due = due_rule_of(*own);
   } else {
     request.due = due_;
     request.due_is_optional
-      = !options_->pace().has_schedule && due_ != backend::due_rule{};
+      = !own->has_schedule() && due_ != backend::due_rule{};
     request.poll = options_->timing.idle;
     request.spread = request.poll / 5;
     request.style = wait_style::standby;
   }
   ask_for_grant(
-    this, options_->lease, std::move(request), options_->terms.is_reader,
+    this, options_->lease, std::move(request), own->is<held_as::reader>(),
     [this](grant& won) { on_grant(won); },
     [this](const caf::error& err) { on_refusal(err); });
 }
@@ -428,18 +446,12 @@ void slot::acquire() {
 void slot::check_wishes() {
   auto& found = run_->held.found;
   // A store may ignore operation::skips_retired, so check the grant here too.
-  auto terms = terms_in_force();
-  if (terms.skips_retired() && found.exit == exit_mode::retired)
+  auto own = spec();
+  if (own->skips_retired() && found.exit == exit_mode::retired)
     return step(unit_events::give_back{ec::retire}, failed_run(ec::retire, {}));
   if (!admission_)
     return begin_attempt({});
-  auto needs_past
-    = options_->failures && !terms.is_lock
-      && (!follows_success(found) || (terms.afresh != false && found.state)
-          || (single_
-              && (single_->call.due_us != 0
-                  || (terms.afresh != false
-                      && single_->call.at_most_every > 0s))));
+  auto needs_past = options_->failures && depends_on_past(*own, found);
   post(this, slot_asks{index_, run_->held.tok.number(), run_->held.due_ignored,
                        needs_past ? state_digest(found.state) : 0,
                        found.exit == exit_mode::none})
@@ -452,11 +464,11 @@ duration slot::answer_limit() const {
 
 void slot::back_off(const run_report& cause) {
   auto is_counted = failed_ && !cause.tok.empty();
-  auto pace = options_->pace();
-  auto pause = is_counted ? failed_->pause : pace.backoff;
+  auto own = spec();
+  auto pause = is_counted ? failed_->pause : own->pauses.backoff;
   // The backoff of a scheduled unit is long by default. After an outage of
   // the store, the run is still due, so retry sooner than that.
-  if (!is_counted && is_outage(cause.code) && pace.has_schedule)
+  if (!is_counted && is_outage(cause.code) && own->has_schedule())
     pause = std::min(pause, slot_timing{}.backoff);
   if (!is_counted || (failed_->attempts != 0 && !failed_->is_quarantined))
     options_->observer->on_event(
@@ -492,8 +504,7 @@ void slot::rest(std::optional<duration> time) {
   // If the pool coordinates with other processes (`admission_`), randomize only
   // the last seconds of the sleep. All of them then wake at nearly the same
   // time, and each can take over from the one that gets the unit.
-  auto base
-    = admission_ ? std::min<duration>(options_->pace().rerun, 5s) : pause;
+  auto base = admission_ ? std::min<duration>(spec()->pauses.rerun, 5s) : pause;
   sleep(pause - base + jittered(base, options_->random->fraction()));
 }
 

@@ -9,8 +9,8 @@
 #include "leasehold/slot/foreign_work.hpp"
 #include "leasehold/slot/semaphore_place.hpp"
 #include "leasehold/slot/unit_state.hpp"
-#include "leasehold/unit/past.hpp"
-#include "leasehold/unit/rerun.hpp"
+#include "leasehold/spec/resolve.hpp"
+#include "leasehold/unit/begin_run.hpp"
 
 #include <cstdint>
 #include <memory>
@@ -18,17 +18,6 @@
 #include <string>
 
 namespace leasehold::internal {
-
-/// The settings of a pool that tell a SLOT when its unit runs again.
-struct slot_pace {
-  /// A schedule or an operator's trigger decides when the unit runs. Otherwise
-  /// it runs again `rerun` after a success.
-  bool has_schedule = false;
-  duration rerun;
-  duration backoff;
-  duration late_after;
-  bool has_rerun = false;
-};
 
 /// The options that all slots of a pool share.
 struct slot_options {
@@ -42,9 +31,8 @@ struct slot_options {
 
   /// The name of the pool, for the history. Empty under a RUNNER.
   std::string pool = {};
-  /// Do not read its `has_schedule` and `late_after`, or `rerun` and `backoff`
-  /// of `timing` directly. Use `pace`, which prefers `current_timetable`.
-  run_terms terms = {};
+  /// The options of a pool's runs; absent under a RUNNER.
+  std::optional<run_request> request = {};
 
   bool needs_place = false;
   /// Null if failures are not counted.
@@ -57,18 +45,16 @@ struct slot_options {
   std::optional<foreign_work> foreign = {};
   std::function<fleet::timetable()> current_timetable = {};
 
-  slot_pace pace() const {
-    if (!current_timetable)
-      return {terms.has_schedule, timing.rerun, timing.backoff,
-              terms.late_after, terms.has_rerun};
-    auto x = current_timetable();
-    return {x.schedule || x.only_triggered, rerun_in_force(x.rerun), x.backoff,
-            x.late_after, x.rerun > duration::zero()};
-  }
+  /// What `request` amounts to, before any change of the timetable.
+  run_spec_ptr first_spec = {};
+
+  /// The description of a pool's next run, by its present timetable.
+  run_spec_ptr spec() const;
 };
 
-/// Fills in the defaults and caps all durations at max_duration.
-std::shared_ptr<const slot_options> share(slot_options options);
+/// Fills in the defaults and `first_spec`, and caps all durations at
+/// max_duration.
+std::shared_ptr<const slot_options> with_defaults(slot_options options);
 
 using slot_impl = actor_with<
   // From the worker.
@@ -93,12 +79,6 @@ using slot_keeper
 /// The actor that a SLOT asks, after a grant, whether a pause or a handover
 /// keeps the work from starting.
 using slot_admission = actor_with<caf::result<void>(slot_asks)>;
-
-/// Whether a unit is new or its last run has succeeded.
-inline bool follows_success(const prior& found) {
-  return found.exit != exit_mode::abandoned && found.exit != exit_mode::expired
-         && found.reason == release_reason::none;
-}
 
 /// Answers slot_asks.
 void answer_grant(const slot_impl& whom, slot_start start, fleet::veto why);
@@ -149,7 +129,7 @@ private:
 
   /// The call that this SLOT serves if it belongs to a RUNNER.
   struct single_run {
-    run_work call;
+    run_spec_ptr spec;
     wait_style style{};
     caf::typed_response_promise<run_report> promise;
     /// The text of the slot_recall that has cancelled the acquire, if any.
@@ -205,8 +185,8 @@ private:
     failure_policy policy;
     run_note start;
     time_point began;
-    /// The standing to store with a success; empty if the stored one stays.
-    std::string standing;
+    /// The ledger to store with a success; empty if the stored one stays.
+    std::string ledger;
     /// The first limit that the run has passed: `deadline_exceeded` for its
     /// time limit, and `work_failed` for lack of progress.
     ec passed_limit = ec::none;
@@ -230,6 +210,12 @@ private:
 
   void perform(unit_effect effect, const run_report& cause,
                std::optional<duration> due_in);
+
+  /// The description of the present or the next run. That of a pool changes
+  /// with its timetable.
+  run_spec_ptr spec() const {
+    return single_ ? single_->spec : options_->spec();
+  }
 
   /// Whether `number` is the fencing token of the current grant.
   bool is_current(std::int64_t number) const;
@@ -357,25 +343,22 @@ private:
   /// Says in `result` which limit the run has passed.
   void mark_overdue(work_result& result) const;
 
-  // -- the count of failures: attempts.cpp ------------------------------------
+  // -- the start of a run: beginning.cpp --------------------------------------
 
-  /// The terms of the coming run, which depend on a pool's timetable and on the
-  /// call of a RUNNER.
-  run_terms terms_in_force() const;
+  /// Carries out what `begin_run` decides: refuses the run, or clears the
+  /// stored state. Then calls `note_start`.
+  void begin_attempt(const slot_start& start);
 
-  /// Refuses the run or clears the stored state, if the run must not resume
-  /// from that. Then calls `note_start`.
-  void begin_attempt(slot_start start);
-
-  /// Writes the start of a run to the unit's history, and starts the work. The
-  /// entry is written only if a later holder needs it: to count a crash as a
-  /// failure, or together with the encoded `ledger`, unless that is empty.
-  void note_start(run_note start, std::string ledger);
+  /// Writes the start of a run to the unit's history if a later holder needs
+  /// that, and starts the work.
+  void note_start(run_beginning how);
 
   /// Sends a request to the LEASE, and calls `then` after its answer. If the
   /// request fails, the grant is given back instead.
   template <class Request, class F>
   void ask_before_start(Request request, F then);
+
+  // -- the count of failures: attempts.cpp ------------------------------------
 
   /// Collects the facts of the ended work, counts a failure, and calls
   /// `conclude`. A failure counts differently if the run has made progress.

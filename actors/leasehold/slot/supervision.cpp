@@ -38,7 +38,10 @@ void slot::start_worker() {
       post(this, stop_request{run_->held.tok}).send(options_->lease);
     });
   }
-  run_->control->progress_within = options_->terms.progress_within;
+  auto& control = *run_->control;
+  control.spec = spec();
+  control.progress_within
+    = control.spec->limits.progress_within.value_or(duration::zero());
   run_->worker = start_work(options_->work, system(), std::move(job),
                             options_->timing.grace, run_->result);
   if (!run_->worker)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/unit/old_state.hpp"
 
+#include "leasehold/identifier.hpp"
 #include "leasehold/schedule/due_text.hpp"
 #include "leasehold/schedule/period.hpp"
 
@@ -23,7 +24,8 @@ std::string cause_of_refusal(const state_case& x) {
       return run + ", which is later and unfinished";
     case state_kind::stale:
       return run + " that began at " + due_text(to_us(from.since))
-             + ", more than " + format_duration(x.at_most_every)
+             + ", more than "
+             + format_duration(x.min_gap.value_or(duration::zero()))
              + " ago, and is unfinished";
     default:
       return run + ", which is earlier and unfinished";
@@ -31,23 +33,24 @@ std::string cause_of_refusal(const state_case& x) {
 }
 
 std::vector<offered_choice> choices_for(const state_case& x,
-                                        const run_terms& terms) {
+                                        old_state_rule given) {
+  using choice = old_state_rule::choice;
   const offered_choice each_day{
     {.is_daily = true}, "starts anew each day, and succeeds once a day"};
-  const offered_choice go_on{{.afresh = false},
+  const offered_choice go_on{{.state = {choice::resume}},
                              "continues from the checkpoint"};
-  const offered_choice discard{{.afresh = terms.afresh, .discards = true},
+  const offered_choice discard{{.state = {given.chosen, true}},
                                "deletes the checkpoint, and starts anew"};
   switch (kind_of(x)) {
     case state_kind::later:
-      return {{{.afresh = terms.afresh, .due_us = to_us(x.origin.due)},
+      return {{{.state = {given.chosen}, .due = x.origin.due},
                "finishes that run; do this first"},
               discard};
     case state_kind::stale:
       return {discard, go_on};
     default:
       const offered_choice anew{
-        {.afresh = true},
+        {.state = {choice::afresh}},
         x.due ? "starts anew for each due time, without that checkpoint"
               : "starts anew after each success"};
       // A run for another time than today is not what `every` would do.
@@ -61,14 +64,15 @@ std::vector<offered_choice> choices_for(const state_case& x,
 /// A choice as fields of the options in C++, or of the terms in C.
 std::string fields_of(const state_choice& x, bool is_c) {
   std::string text;
-  if (x.afresh)
-    text += !is_c ? (*x.afresh ? ", .afresh = true" : ", .afresh = false")
-                  : (*x.afresh ? ", .afresh = 1" : ", .no_afresh = 1");
+  if (x.state.is_afresh())
+    text += is_c ? ", .afresh = 1" : ", .afresh = true";
+  else if (x.state.resumes_any())
+    text += is_c ? ", .no_afresh = 1" : ", .afresh = false";
   if (x.is_daily)
     text += ", .every = \"day\"";
-  else if (x.due_us != 0)
-    text += ", .due = \"" + due_text(x.due_us) + '"';
-  if (x.discards)
+  else if (x.due)
+    text += ", .due = \"" + due_text(*x.due) + '"';
+  if (x.state.discards)
     text += is_c ? ", .discard = 1" : ", .discard = true";
   return text.substr(2);
 }
@@ -91,35 +95,23 @@ state_kind kind_of(const state_case& x) {
     return state_kind::own;
   if (from.since < (x.due ? x.due : x.round_ended))
     return state_kind::earlier;
-  auto is_stale = !x.due && x.at_most_every > duration::zero()
-                  && *from.since + x.at_most_every <= x.now;
+  auto is_stale = !x.due && x.min_gap && *from.since + *x.min_gap <= x.now;
   return is_stale ? state_kind::stale : state_kind::own;
 }
 
-state_use use_of(state_kind kind, const run_terms& terms) {
-  if (kind == state_kind::own || terms.afresh == false)
+state_use use_of(state_kind kind, old_state_rule rule) {
+  if (kind == state_kind::own || rule.resumes_any())
     return state_use::resume;
   auto is_spent = kind == state_kind::finished || kind == state_kind::earlier;
-  return terms.discards || (terms.is_afresh() && is_spent) ? state_use::clear
-                                                           : state_use::refuse;
-}
-
-slot_start start_after(unit_past past, std::int64_t number, store_time now) {
-  return {.number = number,
-          .found = std::move(past.found),
-          .ledger = past.ledger
-                      ? std::make_shared<unit_ledger>(std::move(*past.ledger))
-                      : nullptr,
-          .is_ledger_outdated = past.is_ledger_outdated,
-          .round_us = to_us(past.round_ended),
-          .now_us = to_us(now)};
+  return rule.discards || (rule.is_afresh() && is_spent) ? state_use::clear
+                                                         : state_use::refuse;
 }
 
 std::string explain_refusal(std::string_view work_id, const state_case& x,
-                            const run_terms& terms) {
+                            const run_spec& spec) {
   auto text
     = printable(work_id) + " has the checkpoint of " + cause_of_refusal(x);
-  if (terms.owner == run_owner::service)
+  if (spec.owner == run_owner::service)
     return text
            + (kind_of(x) == state_kind::later
                 ? "; finish that with trigger --due, or add --discard for this "
@@ -127,11 +119,11 @@ std::string explain_refusal(std::string_view work_id, const state_case& x,
                 : "; to start anew give its pool `afresh: true`, and to "
                   "continue `afresh: false`, and restart it");
   text += ", so it does not start; choose one:";
-  for (const auto& [what, effect] : choices_for(x, terms))
+  for (const auto& [what, effect] : choices_for(x, spec.state))
     text.append("\n  ")
-      .append(terms.spell ? terms.spell(what)
-                          : fields_of(what, terms.owner == run_owner::foreign))
-      .append(terms.spell ? "  # " : "  // ")
+      .append(spec.spell ? spec.spell(what)
+                         : fields_of(what, spec.owner == run_owner::foreign))
+      .append(spec.spell ? "  # " : "  // ")
       .append(effect);
   return text;
 }

@@ -9,6 +9,7 @@
 #include "leasehold/protocol/run_end.hpp"
 #include "leasehold/renewal/hold.hpp"
 #include "leasehold/slot.hpp"
+#include "leasehold/spec/run_spec.hpp"
 #include "leasehold/support/text.hpp"
 #include "leasehold/text/output.hpp"
 #include "leasehold/worker.hpp"
@@ -180,6 +181,12 @@ private:
 
   // -- the child --------------------------------------------------------------
 
+  /// Whether a process with a session of its own outlives a success. That is
+  /// for jobs, whose success is not followed by the same command at once.
+  bool spares_daemons() const {
+    return job_.control->spec->is_job();
+  }
+
   void start() {
     auto me = caf::actor{this};
     auto events = plan_.events;
@@ -188,7 +195,7 @@ private:
         tell(how);
       post_anon(me, actor_task{[this, how] { on_child_end(how, false); }});
     };
-    if (plan_.spares_daemons)
+    if (spares_daemons())
       events.on_rest = [this, me, tell = events.on_rest](const auto& how) {
         if (tell)
           tell(how);
@@ -208,10 +215,11 @@ private:
         tell(job, leasehold::fail(ec::state_too_large));
     };
     auto spec = plan_.spec(job_);
-    add_lease_variables(spec, job_, plan_.has_tokens, plan_.is_afresh);
+    add_lease_variables(spec, job_, plan_.has_tokens,
+                        job_.control->spec->state.is_afresh());
     spec.state = job_.found.state;
     spec.window = job_.window;
-    if (plan_.spares_daemons)
+    if (spares_daemons())
       spec.least_rest = time_to_spare;
     if (plan_.keeps_stderr)
       spec.error_tail = errors_ = std::make_shared<process::output_tail>();

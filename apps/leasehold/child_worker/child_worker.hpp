@@ -60,11 +60,6 @@ struct child_plan {
   bool keeps_stderr = false;
   /// False for tables of plain locks, whose tokens are random.
   bool has_tokens = true;
-  /// Whether a success clears the checkpoint.
-  bool is_afresh = false;
-  /// Whether a process with a session of its own outlives a success. That is
-  /// for jobs, whose success is not followed by the same command at once.
-  bool spares_daemons = false;
   /// Whether a success retires the work.
   bool retires_on_success = false;
   /// Whether a pool runs the command, and not `leasehold run`, `lead` or

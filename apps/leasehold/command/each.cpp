@@ -43,7 +43,7 @@ int run_each(const globals& flags, const run_words& words,
              const each_words& own) {
   auto passed = process::take_inherited();
   auto settings = check(flags, words);
-  if (!settings.has_period())
+  if (!settings.spec.is_job())
     fail(exit_code::usage,
          "each needs to know when a line that has succeeded runs again; add "
          "--once for never, or a period such as --every day");
@@ -87,6 +87,7 @@ a batch over: leasehold sweep --prefix NAME/ --all --older 1s)");
     [own](auto& given, auto& all) { return run_each(given, all, *own); },
     "name", "The name of the batch");
   add_period_options(cmd, words);
+  add_exclusions(cmd);
   cmd.add_option("-j,--jobs", own->jobs, "How many commands run at once")
     ->check(CLI::Range(1u, most_jobs))
     ->capture_default_str();

@@ -58,7 +58,7 @@ void add_held_exit(CLI::App& cmd, run_words& words, const char* name) {
 CLI::Option* add_places(CLI::App& cmd, run_words& words) {
   return cmd
     .add_option(
-      "--places", words.settings.places,
+      "--places", words.settings.request.places,
       "Let this many commands run under the name at once; each holds a lease "
       "NAME#1, NAME#2 and so on, and those that wait are served in order. "
       "They exclude a plain lock or run of the same name")
@@ -173,7 +173,7 @@ leasehold schema apply once. With --config, store.schema decides.)");
     "--at-most-every", words.at_most_every,
     "Exit with 0 instead of running if the last success, on any machine, began "
     "less than this long ago; waits for a present holder, who may yet fail");
-  auto& afresh = words.settings.afresh;
+  auto& afresh = words.settings.request.afresh;
   cmd.add_flag_callback(
     "--afresh", [&afresh] { afresh = true; },
     "Start anew after a success, and for each --due: resume only unfinished "
@@ -184,13 +184,13 @@ leasehold schema apply once. With --config, store.schema decides.)");
       "Continue from any checkpoint. Without one of the two, a run is refused "
       "if it finds the checkpoint of a success or of another --due")
     ->excludes("--afresh");
-  cmd.add_flag("--discard", words.settings.discards,
+  cmd.add_flag("--discard", words.settings.request.discard,
                "Delete a checkpoint for which the run would be refused");
   cmd.add_option(
     "--due", words.due,
     "The date or time that the run is for. Exit with 0 instead of running if "
     "it has succeeded; waits for a present holder");
-  cmd.add_flag("--again", words.settings.runs_again,
+  cmd.add_flag("--again", words.settings.request.again,
                "Run even if --every, --once or --due finds the work done");
   cmd.add_option("--late-after", words.late_after,
                  "Show the work as late if no success follows within this time "
@@ -199,11 +199,8 @@ leasehold schema apply once. With --config, store.schema decides.)");
                  "Stop the command after this long, and exit with 124");
   auto* places = add_places(cmd, words);
   add_process_options(cmd, words);
-  for (const auto* name :
-       {"--at-most-every", "--due", "--retired-exit", "--state-out"})
-    places->excludes(name);
-  for (const auto* name : {"--at-most-every", "--due", "--places"})
-    cmd.get_option(name)->excludes("--every")->excludes("--once");
+  add_exclusions(cmd);
+  places->excludes("--retired-exit")->excludes("--state-out");
   cmd.get_option("--retired-exit")->excludes("--once");
   add_lease_options(cmd, words);
 }
@@ -230,20 +227,20 @@ Plain locks, readers and places (--places) of one name wait for each other, and
 get their turns in order. The records of places stay.)");
   auto& words
     = add_command_options(cmd, flags, run, "name", "The name of the lock");
-  words.settings.is_lock = true;
+  words.settings.request.lock = true;
   words.wait_option = cmd.add_option("-w,--wait", words.wait,
                                      "Wait at most this long (10, 500ms, 2m)");
   cmd.add_flag("-n,--nonblock,--nonblocking,--nb", words.no_wait,
                "Do not wait, even with -w");
   auto* alone = cmd.add_flag("-x,-e,--exclusive")
                   ->description("Hold the lock alone, which is the default");
-  auto* places = add_places(cmd, words);
+  add_places(cmd, words);
   cmd
-    .add_flag("--shared", words.settings.is_shared,
+    .add_flag("--shared", words.settings.request.shared,
               "Hold the lock beside other readers, but beside no other holder")
     ->excludes(alone)
-    ->excludes(places)
     ->excludes("--contact");
+  add_exclusions(cmd);
   add_stop_options(cmd, words);
   add_held_exit(cmd, words, "-E,--conflict-exit-code");
 }
@@ -266,7 +263,8 @@ again a second later; press Ctrl-C during that second to quit.)");
     = add_command_options(cmd, flags, run, "name", "The name of the election");
   words.settings.is_election = true;
   add_process_options(cmd, words);
-  cmd.add_flag("--once", words.settings.once, "Exit after one term as leader");
+  cmd.add_flag("--once", words.settings.has_one_term,
+               "Exit after one term as leader");
   add_lease_options(cmd, words);
 }
 

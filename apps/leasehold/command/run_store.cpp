@@ -40,9 +40,10 @@ backend::store_source open_for(const globals& flags, run_settings& settings,
   auto file = store_settings(flags);
   if (!flags.config.empty())
     policy = file.store.schema;
-  settle_store(flags, file,
-               std::min(restart_time(settings.ttl),
-                        settings.wait.value_or(internal::max_duration)));
+  settle_store(
+    flags, file,
+    std::min(restart_time(settings.ttl),
+             settings.wait_limit().value_or(internal::max_duration)));
   settings.store_timeout = file.store.timeout
     = timeout_of(flags, timeout_for(settings, file.store.url));
   auto source = open_store(file);
@@ -72,7 +73,7 @@ backend::failure prepare_in_time(const backend::store_source& source,
                                  run_settings& settings, bool has_wait_option) {
   using std::chrono::steady_clock;
   auto begin = steady_clock::now();
-  auto limit = settings.wait.value_or(internal::max_duration);
+  auto limit = settings.wait_limit().value_or(internal::max_duration);
   auto allowance
     = has_wait_option ? limit : restart_allowance(source, settings.ttl);
   auto ready = prepare_within(limit, allowance, settings.quiet,
@@ -83,12 +84,13 @@ backend::failure prepare_in_time(const backend::store_source& source,
 }
 
 /// The option that makes the run depend on earlier ones; null if none does.
-const char* timing_option(const run_settings& settings) {
-  if (settings.has_period())
-    return settings.once ? "--once" : "--every";
-  if (settings.due_us != 0)
-    return "--due";
-  return settings.at_most_every > 0ms ? "--at-most-every" : nullptr;
+const char* timing_option(const internal::run_spec& spec) {
+  namespace when = internal::when;
+  return spec.runs<when::once>()          ? "--once"
+         : spec.runs<when::each_period>() ? "--every"
+         : spec.runs<when::named_time>()  ? "--due"
+         : spec.runs<when::min_gap>()     ? "--at-most-every"
+                                          : nullptr;
 }
 
 } // namespace
@@ -101,11 +103,11 @@ run_store open_run_store(const globals& flags, run_settings& settings,
     print_diagnostic(
       "a memory: store is private to this process and does not keep "
       "others from running the same work");
-  if (settings.places != 0)
+  if (settings.spec.is<internal::held_as::place>())
     require_leases(source, "--places");
-  if (settings.is_shared)
+  if (settings.spec.is<internal::held_as::reader>())
     require_leases(source, "--shared");
-  const auto* timing = timing_option(settings);
+  const auto* timing = timing_option(settings.spec);
   auto is_timed = timing != nullptr;
   if (is_timed || !settings.contact.empty())
     require_leases(source, is_timed ? timing : "--contact");

@@ -4,8 +4,6 @@
 #include "leasehold/child_worker/holder.hpp"
 #include "leasehold/exit_code.hpp"
 #include "leasehold/process/start_failure.hpp"
-#include "leasehold/schedule/due_text.hpp"
-#include "leasehold/schedule/period.hpp"
 #include "leasehold/store/choice.hpp"
 #include "leasehold/store/query.hpp"
 #include "leasehold/support/format.hpp"
@@ -88,12 +86,12 @@ std::string explain_flock_option(const globals& flags) {
 /// Empty if there is a work ID, and a command after "--".
 std::string explain_usage(const globals& flags, const run_words& words) {
   auto& work = words.settings.work_id;
-  auto error = words.settings.is_lock ? explain_flock_option(flags) : "";
+  auto error = words.settings.is_lock() ? explain_flock_option(flags) : "";
   if (error.empty() && work.empty())
     error = explain_taken_work(words);
   if (!error.empty())
     return error;
-  if (words.settings.is_lock && words.no_wait && !words.stray.empty()
+  if (words.settings.is_lock() && words.no_wait && !words.stray.empty()
       && internal::parse_number<unsigned>(work))
     return formatted("-n means not to wait; for a semaphore write: leasehold "
                      "lock --places {} {} -- COMMAND...",
@@ -139,16 +137,30 @@ std::vector<std::string> argv_of(const globals& flags, bool shell) {
   return {"/bin/sh", "-c", internal::join(flags.command, " ")};
 }
 
-std::int64_t read_due(const std::string& text) {
-  auto got = internal::parse_past_due(text, system_store_clock()());
-  if (!got)
-    fail(exit_code::usage, "--due " + got.error().detail);
-  return *got;
-}
-
-void require_period(const std::string& text, std::int64_t now_us) {
-  if (auto got = internal::period_at(text, now_us); !got)
-    fail(exit_code::usage, "--every " + got.error().detail);
+/// Adds the options that CLI11 has left as text.
+internal::run_request request_of(const run_words& words) {
+  auto request = words.settings.request;
+  if (!words.time_limit.empty())
+    request.time_limit = duration_flag("--time-limit", words.time_limit, 1ms);
+  if (!words.late_after.empty())
+    request.late_after = duration_flag("--late-after", words.late_after, 1s);
+  if (!words.due.empty())
+    request.due = words.due;
+  if (!words.at_most_every.empty())
+    request.at_most_every
+      = duration_flag("--at-most-every", words.at_most_every, 1ms);
+  if (words.settings.is_election || request.lock || words.has_wait_option())
+    request.wait = true;
+  if (words.has_wait_option() && !words.wait.empty()) {
+    request.timeout = duration_flag(
+      "--wait", request.lock ? with_seconds(words.wait) : words.wait, 0ms);
+    request.wait = request.timeout > 0ms;
+  }
+  if (words.no_wait) {
+    request.wait = false;
+    request.timeout = 0ms;
+  }
+  return request;
 }
 
 /// Keeps the options of `cmd` that were given, for the lines in messages.
@@ -186,7 +198,7 @@ run_settings check(const globals& flags, const run_words& words) {
   auto result = words.settings;
   result.argv = argv_of(flags, words.shell);
   // flock runs it too.
-  if (result.is_lock && process::is_bare_script(result.argv.front()))
+  if (result.is_lock() && process::is_bare_script(result.argv.front()))
     result.argv.insert(result.argv.begin(),
                        {"/bin/sh", "-c", R"(exec "$0" "$@")"});
   if (result.holder.empty())
@@ -200,38 +212,12 @@ run_settings check(const globals& flags, const run_words& words) {
     result.margin
       = duration_flag("--margin", words.margin, 0ms, result.ttl / 4);
   result.grace = duration_flag("--grace", words.grace, 0ms);
-  if (!words.time_limit.empty())
-    result.time_limit = duration_flag("--time-limit", words.time_limit, 1ms);
-  if (!words.late_after.empty())
-    result.late_after = duration_flag("--late-after", words.late_after, 1s);
-  if (result.is_election || result.is_lock)
-    result.wait.reset();
-  if (!words.due.empty())
-    result.due_us = read_due(words.due);
-  result.is_date = internal::parse_date(words.due) != 0;
-  if (!words.at_most_every.empty())
-    result.at_most_every
-      = duration_flag("--at-most-every", words.at_most_every, 1ms);
-  result.called_us = system_store_clock()();
-  if (!result.every.empty())
-    require_period(result.every, result.called_us);
-  if (result.runs_again && result.due_us == 0 && !result.has_period())
-    fail(exit_code::usage, "--again repeats a run that has succeeded; also "
-                           "give --every, --once or --due");
-  if (!words.at_most_every.empty() || !words.due.empty()
-      || result.has_period()) {
-    // The present holder may fail. A pause, though, would pile up cron jobs.
-    result.wait.reset();
-    result.waits_for_resume = words.has_wait_option();
-  }
-  if (words.has_wait_option()) {
-    result.wait.reset();
-    if (!words.wait.empty())
-      result.wait = duration_flag(
-        "--wait", result.is_lock ? with_seconds(words.wait) : words.wait, 0ms);
-  }
-  if (words.no_wait)
-    result.wait = 0ms;
+  result.request = request_of(words);
+  auto spec = internal::resolve(result.request,
+                                internal::to_time(system_store_clock()()));
+  if (!spec)
+    fail(exit_code::usage, spec.error().detail);
+  result.spec = std::move(*spec);
   result.stop_signal = signal_of(words.stop_signal);
   result.quiet = flags.quiet;
   result.store_flags = store_flags(flags);
@@ -264,15 +250,22 @@ add_shared_options(CLI::App& cmd, globals& flags, chosen& run,
 void add_period_options(CLI::App& cmd, run_words& words) {
   cmd
     .add_option(
-      "--every", words.settings.every,
+      "--every", words.settings.request.every,
       "Succeed once in each period: hour, day (the date on this machine), or a "
       "cron expression with its zone, such as \"CRON_TZ=UTC 0 2 * * mon\". "
       "Starts anew in each period, and is late if it misses one")
     ->type_name("PERIOD");
-  cmd
-    .add_flag("--once", words.settings.once,
-              "Succeed one time, also across ordinary sweeps")
-    ->excludes("--every");
+  cmd.add_flag("--once", words.settings.request.once,
+               "Succeed one time, also across ordinary sweeps");
+}
+
+void add_exclusions(CLI::App& cmd) {
+  for (const auto& pair : internal::exclusions()) {
+    auto* one = cmd.get_option_no_throw(internal::as_flag(pair.one.name));
+    auto* other = cmd.get_option_no_throw(internal::as_flag(pair.other.name));
+    if (one != nullptr && other != nullptr)
+      one->excludes(other);
+  }
 }
 
 } // namespace leasehold::app

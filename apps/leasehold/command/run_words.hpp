@@ -54,4 +54,8 @@ add_shared_options(CLI::App& cmd, globals& flags, chosen& run,
 /// Declares `--every` and `--once`.
 void add_period_options(CLI::App& cmd, run_words& words);
 
+/// Tells CLI11, and so the help, which of the declared options `resolve`
+/// refuses together.
+void add_exclusions(CLI::App& cmd);
+
 } // namespace leasehold::app

@@ -31,7 +31,6 @@ child_plan plan_of(const pool_context& context, const settings_ptr& settings,
     = [settings](auto& how) { return result_of(how, settings->run); };
   result.min_interval = settings->min_interval;
   result.is_in_pool = true;
-  result.is_afresh = settings->afresh.value_or(false);
   result.keeps_stderr = settings->run.keeps_stderr;
   result.has_tokens = has_fencing_tokens(context.source);
   result.is_stopping = [&context] { return context.is_stopping.load(); };
@@ -109,8 +108,6 @@ worker_factory command_workers(const pool_context& context,
                                                      assignment job) {
     auto settings = live->get();
     auto plan = plan_of(context, settings, job);
-    plan.spares_daemons = settings->has_rerun || settings->only_triggered
-                          || !settings->schedule.cron.empty();
     plan.events.on_exit = watched.on_exit;
     if (watched.on_lost)
       plan.on_lost = [note = watched.on_lost](auto& x) { note(x.tok); };

@@ -9,12 +9,12 @@
 #include "leasehold/each/progress_bar.hpp"
 #include "leasehold/exit_code.hpp"
 #include "leasehold/fleet/view_reading.hpp"
+#include "leasehold/fleet/wishes.hpp"
 #include "leasehold/log/outage_log.hpp"
 #include "leasehold/process/shortage.hpp"
 #include "leasehold/process/signals.hpp"
 #include "leasehold/run/command_actors.hpp"
 #include "leasehold/runner/runner.hpp"
-#include "leasehold/schedule/period.hpp"
 #include "leasehold/store/query.hpp"
 #include "leasehold/support/format.hpp"
 #include "leasehold/text/output.hpp"
@@ -28,6 +28,21 @@ namespace leasehold::app {
 
 namespace {
 
+/// All lines of a batch are for the period in which it began. They are never
+/// late, since a line may leave the input.
+internal::run_spec_ptr spec_of_lines(const run_settings& batch, bool waits) {
+  auto request = batch.request;
+  if (const auto* period = batch.spec.named_time()) {
+    request.every.clear();
+    request.due = period->due;
+  }
+  request.afresh = true;
+  request.wait = waits;
+  request.waits_for_resume = false;
+  return std::make_shared<internal::run_spec>(
+    internal::resolve(request, {}).value());
+}
+
 /// The main thread of `leasehold each`. It tries each line without waiting, and
 /// then waits for those that others held, since their holders may fail.
 class each_program {
@@ -40,10 +55,6 @@ public:
       outages_(log),
       children_(folder_, supervisor_options_for(settings_, log)) {
     counts_.total = untried_.size();
-    if (!settings_.once)
-      due_us_ = internal::period_at(settings_.every, settings_.called_us)
-                  .value_or(internal::period{})
-                  .due_us;
   }
 
   int run() {
@@ -51,7 +62,9 @@ public:
     auto wishes = fleet::to_view(store->list(fleet::view_query()));
     if (const auto* pause = fleet::pause_of(wishes, settings_.work_id))
       fail(exit_code::paused, fleet::veto_of(pause, settings_.work_id).detail);
-    remove_done(untried_, due_us_, *store);
+    const auto* period = settings_.spec.named_time();
+    remove_done(untried_, period != nullptr ? internal::to_us(period->due) : 0,
+                *store);
     store.reset();
     counts_.done = counts_.total - untried_.size();
     spawn_runner();
@@ -75,9 +88,6 @@ private:
     options.work = std::bind_front(&each_program::spawn_worker, this);
     options.cleanup = internal::longest_release_wait;
     options.grace = settings_.grace;
-    options.time_limit = settings_.time_limit;
-    options.afresh = true;
-    options.policy.waits_for_resume = false;
     options.policy.waits_out_outages = true;
     options.policy.explains_losses = true;
     options.policy.slowest_poll = std::chrono::seconds{1};
@@ -86,11 +96,8 @@ private:
       loop_.post([this, work_id, report] { on_report(work_id, report); });
       return std::nullopt;
     };
-    auto terms = internal::terms_of(options, internal::run_owner::caller);
-    terms.has_chosen_wait = true;
-    terms.called_us = settings_.called_us;
-    runner_ = all.own(runner_actor{
-      internal::spawn_runner_impl(all.system(), std::move(options), terms)});
+    runner_
+      = all.own(internal::spawn_runner_impl(all.system(), std::move(options)));
   }
 
   caf::actor spawn_worker(caf::actor_system& sys, assignment job) {
@@ -101,8 +108,6 @@ private:
     child_plan plan;
     plan.spec = std::bind_front(&each_program::spec_for, this);
     plan.result = [](auto& how) { return result_of(how, {}); };
-    plan.is_afresh = true;
-    plan.spares_daemons = true;
     plan.is_stopping = [this] { return stop_signal_ != 0; };
     plan.events.on_exit = [this](const process::child_exit& how) {
       // Then no other line could start either.
@@ -130,14 +135,10 @@ private:
     return stop_signal_ != 0 || start_failure_ != 0 || store_failure_;
   }
 
-  /// All lines of a batch are for the period in which it began. They are never
-  /// late, since a line may leave the input.
   void call(std::string work_id, bool waits) {
     ++calls_;
-    post_anon(runner_, run_work{.work_id = std::move(work_id),
-                                .wait = waits,
-                                .due_us = due_us_,
-                                .once = settings_.once});
+    post_anon(runner_, internal::run_once{std::move(work_id),
+                                          waits ? waiting_ : first_try_});
   }
 
   void go_on() {
@@ -150,15 +151,15 @@ private:
     bar_.show(counts_);
     if (calls_ != 0)
       return;
-    if (settings_.once || counts_.done != counts_.total || is_ending()
+    if (settings_.request.once || counts_.done != counts_.total || is_ending()
         || std::exchange(is_noted_, true))
       return actors_->after_releases(
         [this] { loop_.post([this] { loop_.stop(); }); });
     // The success of the whole batch is a unit too, which can be late.
     ++calls_;
-    post_anon(
-      runner_,
-      run_work{.work_id = prefix_, .wait = true, .every = settings_.every});
+    post_anon(runner_,
+              internal::run_once{
+                prefix_, std::make_shared<internal::run_spec>(settings_.spec)});
   }
 
   void on_report(const std::string& work_id, const run_report& got) {
@@ -222,11 +223,12 @@ private:
       print_diagnostic(text);
     auto is_complete = counts_.done == counts_.total;
     if (!is_complete || bar_.is_wanted())
-      print_diagnostic(formatted(
-        "{} of {} lines are done{}", counts_.done, counts_.total,
-        is_complete      ? ""
-        : settings_.once ? "; the next start runs the others"
-                         : "; another start in this period runs the others"));
+      print_diagnostic(
+        formatted("{} of {} lines are done{}", counts_.done, counts_.total,
+                  is_complete ? ""
+                  : settings_.request.once
+                    ? "; the next start runs the others"
+                    : "; another start in this period runs the others"));
     if (const auto& why = store_failure_)
       return report(source_, internal::to_failure(*why));
     if (is_complete)
@@ -244,7 +246,8 @@ private:
   const backend::store_source& source_;
   const std::size_t jobs_;
   /// 0 with --once.
-  std::int64_t due_us_ = 0;
+  const internal::run_spec_ptr first_try_ = spec_of_lines(settings_, false);
+  const internal::run_spec_ptr waiting_ = spec_of_lines(settings_, true);
 
   std::vector<std::string> untried_;
   std::size_t next_ = 0;
@@ -273,7 +276,7 @@ private:
   // These members start threads that use all members above.
   process::supervisor children_;
   std::optional<command_actors> actors_;
-  runner_actor runner_;
+  internal::runner_impl runner_;
 };
 
 } // namespace

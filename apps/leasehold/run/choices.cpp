@@ -15,12 +15,14 @@ std::string command_with(const run_settings& settings,
   auto has_dash = settings.work_id.starts_with('-');
   auto line = "leasehold run" + (has_dash ? "" : name) + settings.store_flags
               + settings.other_flags;
-  if (choice.afresh)
-    line += *choice.afresh ? " --afresh" : " --no-afresh";
-  line += choice.is_daily      ? " --every day"
-          : choice.due_us != 0 ? " --due " + internal::due_text(choice.due_us)
-                               : settings.time_flags;
-  line += choice.discards ? " --discard --" : " --";
+  line += choice.state.is_afresh()     ? " --afresh"
+          : choice.state.resumes_any() ? " --no-afresh"
+                                       : "";
+  line += choice.is_daily ? " --every day"
+          : choice.due
+            ? " --due " + internal::due_text(internal::to_us(*choice.due))
+            : settings.time_flags;
+  line += choice.state.discards ? " --discard --" : " --";
   line += has_dash ? name + " --" : "";
   for (const auto& word : settings.argv) {
     auto is_flag

@@ -3,8 +3,8 @@
 // The lines that `run` offers when it refuses a run for its checkpoint.
 #pragma once
 
-#include "leasehold/protocol/run_terms.hpp"
 #include "leasehold/run/run_settings.hpp"
+#include "leasehold/spec/run_spec.hpp"
 
 namespace leasehold::app {
 

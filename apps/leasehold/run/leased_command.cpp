@@ -41,11 +41,8 @@ child_plan leased_command::plan() {
   result.state_time = [this] { return state_out_->written(); };
   result.is_stopping = [this] { return stop_signal_ != 0; };
   result.keeps_stderr = settings_.keeps_stderr;
-  result.is_afresh = settings_.afresh.value_or(settings_.has_period());
-  result.spares_daemons = settings_.has_period() || settings_.due_us != 0
-                          || settings_.at_most_every > duration::zero();
   result.retires_on_success = std::ranges::contains(settings_.retired_codes, 0);
-  result.is_lock = settings_.is_lock;
+  result.is_lock = settings_.is_lock();
   return result;
 }
 
@@ -163,7 +160,7 @@ work_result leased_command::collect_result(const child_exit& how) {
   if (std::lock_guard guard{mtx_}; result.exit == exit_mode::finished)
     term_.report.is_complete = true;
   // The verdict on a run does not apply to a lock, which is never a success.
-  else if (settings_.is_lock && result.code == ec::none && how.stop_requested
+  else if (settings_.is_lock() && result.code == ec::none && how.stop_requested
            && (stop_signal_ != 0 || how.is_interrupted))
     result.code = ec::cancelled;
   if (!state_out_ || how.how != child_exit::kind::exited)
@@ -213,7 +210,7 @@ term_report leased_command::end_term(const run_report& run) {
   // stopped command suggests a lost lease. For `lock`, and after a signal, only
   // a stop for that reason counts, even if the release fails.
   auto was_cut_off
-    = settings_.is_lock || stop_signal_ != 0 || x.child->is_interrupted
+    = settings_.is_lock() || stop_signal_ != 0 || x.child->is_interrupted
         ? x.child->is_cut_off
         : x.child->stop_requested || x.child->killed;
   x.lost = x.code != ec::none && !x.obeyed_wish() && !x.timed_out()

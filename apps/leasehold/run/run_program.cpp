@@ -74,15 +74,16 @@ private:
     auto& all = actors_.emplace(source_, lease_setup());
     auto& sys = all.system();
     const auto& store = all.store();
-    // In the requests `elect` and `run_work`, a timeout of zero means no limit.
-    duration timeout{0};
-    auto waits = settings_.wait != duration{0};
-    if (waits && settings_.wait)
-      timeout = std::max(*settings_.wait - settings_.waited, duration{1});
+    auto spec = std::make_shared<internal::run_spec>(settings_.spec);
+    spec->spell = std::bind_front(command_with, std::cref(settings_));
+    auto waits = spec->wait.waits_at_all();
+    auto& timeout = spec->wait.timeout;
+    if (timeout > duration::zero())
+      timeout = std::max(timeout - settings_.waited, duration{1});
     auto end = [this] { loop_.post([this] { on_end(); }); };
     auto on_reply = [this, end](const caf::error&) {
       if (was_granted_
-          && (settings_.places == 0 || exit_code_ != exit_code::lost))
+          && (settings_.spec.places() == 0 || exit_code_ != exit_code::lost))
         return end();
       // A grant may be on its way, which the LEASE gives back. It also gives
       // back the name of a place that was revoked.
@@ -95,14 +96,14 @@ private:
       post_anon(caller_,
                 elect{settings_.work_id, waits, poll_interval, timeout});
     } else {
-      caller_ = all.own(spawn_caller<run_work, stop_runs>(
-        sys, all.own(spawn_command_runner(sys, store)), on_reply));
+      auto runner
+        = internal::spawn_runner_impl(sys, setup<runner_options>(store));
+      caller_ = all.own(spawn_caller<internal::run_once, stop_runs>(
+        sys, all.own(std::move(runner)), on_reply));
       post_anon(caller_,
-                run_work{settings_.work_id, waits, 0s, timeout, 0,
-                         settings_.at_most_every, settings_.places,
-                         settings_.due_us, settings_.every, settings_.once});
+                internal::run_once{settings_.work_id, std::move(spec)});
     }
-    if (waits && settings_.places == 0 && isatty(STDERR_FILENO) != 0)
+    if (waits && settings_.spec.places() == 0 && isatty(STDERR_FILENO) != 0)
       // The display shows the time that the current holder's lease has left.
       all.own(spawn_poller(
         sys, store,
@@ -111,19 +112,6 @@ private:
          .pause = poll_interval,
          .take = [this](auto& got, duration) { display_.update(got); },
          .is_wanted = [this] { return display_.shows_record(); }}));
-  }
-
-  runner_actor spawn_command_runner(caf::actor_system& sys,
-                                    const backend_actor& store) {
-    auto options = setup<runner_options>(store);
-    auto terms = internal::terms_of(options, internal::run_owner::caller);
-    terms.is_reader = settings_.is_shared;
-    terms.is_lock = settings_.is_lock;
-    terms.has_chosen_wait = true;
-    terms.called_us = settings_.called_us;
-    terms.spell = [own = &settings_](auto& x) { return command_with(*own, x); };
-    return runner_actor{
-      internal::spawn_runner_impl(sys, std::move(options), terms)};
   }
 
   lease_options lease_setup() {
@@ -158,31 +146,22 @@ private:
     options.lease = actors_->lease();
     options.cleanup = internal::longest_release_wait;
     options.work = [this, plan](caf::actor_system& sys, assignment job) {
-      if (settings_.places != 0)
+      if (settings_.spec.places() != 0)
         job.info.place = job.tok;
       return spawn_child_worker(sys, std::move(job), plan, children_);
     };
     options.grace
       = time_to_stop(settings_.grace, !settings_.stop_command.empty());
-    if constexpr (std::is_same_v<Options, runner_options>) {
-      options.time_limit = settings_.time_limit;
-      options.afresh = settings_.afresh;
-      options.discard = settings_.discards;
-      options.late_after = settings_.late_after;
-    }
     options.policy = {
       .reads_wishes_first = true,
-      .waits_for_resume = settings_.waits_for_resume,
       .waits_out_outages = true,
       .explains_losses = true,
       .on_wait = [this](auto&, ec why, auto& x) { display_.on_wait(why, x); },
       .repeat = [this](auto&, auto& run, bool) { return on_term(run); },
       .on_old_state = [](auto& text) { print_diagnostic(text); },
       .slowest_poll = poll_interval,
-      .runs_again = settings_.runs_again,
       .keeps_schedule
-      = plan.has_tokens && !settings_.is_lock && !settings_.is_election,
-      .reads_dates = settings_.is_date,
+      = plan.has_tokens && !settings_.is_lock() && !settings_.is_election,
     };
     return options;
   }
@@ -242,9 +221,9 @@ private:
     auto repeats = should_repeat(x, settings_);
     // If a stop signal comes before the next term, the program exits with this
     // code.
-    exit_code_ = repeats && !settings_.once ? exit_code::ok
-                 : x.was_cut_short()        ? exit_code::by_signal(x.gave_up)
-                                            : code;
+    exit_code_ = repeats && !settings_.has_one_term ? exit_code::ok
+                 : x.was_cut_short() ? exit_code::by_signal(x.gave_up)
+                                     : code;
     if (!repeats)
       return std::nullopt;
     // If the store has rejected our token, try again at once. Only another

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "leasehold/duration.hpp"
+#include "leasehold/spec/resolve.hpp"
 
 #include <csignal>
 #include <functional>
@@ -20,47 +20,22 @@ struct run_settings {
 
   /// For `lead`: stand by, and run the command whenever we are the leader.
   bool is_election = false;
-  /// `lead` ends after one term, and `run` succeeds only one time.
-  bool once = false;
+  /// For `lead --once`.
+  bool has_one_term = false;
 
-  /// For `lock`: leave the record of the lease as it was found, and delete
-  /// one that only locks have used.
-  bool is_lock = false;
-  /// For `lock --shared`: be one of the lock's readers.
-  bool is_shared = false;
+  /// The options that describe the run, and what they amount to.
+  internal::run_request request{.is_from_shell = true};
+  internal::run_spec spec;
 
   duration ttl = std::chrono::seconds{30};
   duration renew{0};
   std::optional<duration> margin;
   duration store_timeout = std::chrono::seconds{5};
 
-  /// How long to wait for the lease: zero = not at all,
-  /// absent = forever.
-  std::optional<duration> wait = duration{0};
-  /// How much of `wait` has already passed.
+  /// How much of the time for waiting has already passed.
   duration waited{0};
   int held_exit = 75;
-  /// Whether `wait` also applies if the work is already paused by an operator
-  /// when we first ask for the lease.
-  bool waits_for_resume = true;
 
-  /// Run only if the last success began at least this long ago.
-  duration at_most_every{0};
-  /// The values of --late-after and --time-limit; zero if they were not given.
-  duration late_after{0};
-  duration time_limit{0};
-  std::optional<bool> afresh;
-  bool discards = false;
-  /// The scheduled time that this run is for; 0 if there is none.
-  std::int64_t due_us = 0;
-  /// It was given as a date, and is that date's midnight in UTC.
-  bool is_date = false;
-  /// The value of --every, and the time that decides its period.
-  std::string every;
-  std::int64_t called_us = 0;
-  /// Run even if the work is done.
-  bool runs_again = false;
-  std::uint32_t places = 0;
   bool keeps_stderr = false;
   /// See process::child_spec.
   bool spares_children = false;
@@ -92,14 +67,23 @@ struct run_settings {
   std::string other_flags;
   std::string time_flags;
 
-  /// Whether the work is done after a success, for good or for a period.
-  bool has_period() const {
-    return !is_election && (once || !every.empty());
+  /// Whether the command is `lock`.
+  bool is_lock() const {
+    return request.lock;
+  }
+
+  /// How long to wait for the lease; absent means for ever.
+  std::optional<duration> wait_limit() const {
+    if (!spec.wait.waits_at_all())
+      return duration::zero();
+    return spec.wait.timeout > duration::zero()
+             ? std::optional{spec.wait.timeout}
+             : std::nullopt;
   }
 
   /// Whether the command may run more than once.
   bool repeats() const {
-    return is_election && !once;
+    return is_election && !has_one_term;
   }
 };
 

@@ -74,7 +74,7 @@ void print_notice(const term_report& x, const run_settings& settings) {
   auto cause = cause_of(x);
   auto work = internal::printable(settings.work_id);
   auto argument = shell_word(as_name(settings.work_id));
-  auto wait = settings.wait.value_or(duration{0});
+  auto wait = settings.wait_limit().value_or(duration{0});
   auto has_waited = wait > duration{0};
   if (cause == "held")
     print_diagnostic(formatted(
@@ -82,7 +82,8 @@ void print_notice(const term_report& x, const run_settings& settings) {
       x.detail, has_waited ? "longer" : "for it",
       internal::format_duration(has_waited ? wait * 2
                                            : std::chrono::minutes{1}),
-      settings.places == 0 ? "show" : "list", argument, settings.store_flags));
+      settings.spec.places() == 0 ? "show" : "list", argument,
+      settings.store_flags));
   else if (cause == "already_retired")
     print_diagnostic(formatted(
       "{} is retired; to run it again: leasehold reset {} --retired{}", work,
@@ -96,7 +97,7 @@ void print_notice(const term_report& x, const run_settings& settings) {
                 x.had_terminal ? " (press Ctrl-C now to quit)" : ""));
   else if (x.obeyed_wish() && x.child)
     print_diagnostic(x.detail + "; the command was stopped");
-  else if (cause == "stopped" && !settings.is_lock)
+  else if (cause == "stopped" && !settings.is_lock())
     print_diagnostic(work
                      + " was stopped, so the command's exit code 0 is no "
                        "success; if it exits with 0 only when its work is "
@@ -136,7 +137,7 @@ bool should_repeat(const term_report& x, const run_settings& settings) {
     // The command was never started. Another attempt makes sense only after a
     // lost lease or an outage.
     return x.lost || (x.number == 0 && is_outage(x.code));
-  return !settings.once && x.recorded != exit_mode::retired
+  return !settings.has_one_term && x.recorded != exit_mode::retired
          && (x.lost || process::may_start_later(*x.child));
 }
 

@@ -85,7 +85,7 @@ class BaseJob:
         self._mode = RETURNED
         # The reason of the stop, once the block has read it.
         self._read_stop: str | None = None
-        if request.is_dry_run and request.is_afresh and (
+        if request.is_dry_run and grant.is_afresh and (
                 self.prior.completed or not grant.state):
             self._state.pretend(b"")
         log(DEBUG, "%r was acquired with token %d; prior exit: %s",

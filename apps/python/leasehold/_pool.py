@@ -56,7 +56,7 @@ class PoolRequest(Request):
                  is_dry_run: bool) -> None:
         self._retired_exit, self._signals = retired_exit, signals
         self.address, self.name = variable("SOCKET"), variable("WORK_ID")
-        self.is_afresh, self.is_dry_run = bool(variable("AFRESH")), is_dry_run
+        self.is_dry_run = is_dry_run
 
     @contextmanager
     def begin(self, task: object = None) -> Iterator["PoolRun"]:
@@ -229,7 +229,8 @@ class PoolRun:
                       variable("PRIOR_HOLDER"))
         return Grant(variable("WORK_ID"), variable("HOLDER_ID"),
                      int(variable("TOKEN") or 0),
-                     self.read(None), prior, "", "", variable("DUE"))
+                     self.read(None), prior, "", "", variable("DUE"),
+                     bool(variable("AFRESH")))
 
     def window(self) -> tuple[float, str | None]:
         reply = self._ask(None, op="window")

@@ -35,6 +35,7 @@ class Grant(NamedTuple):
     table: str
     store: str  #: its kind; empty if only the pool knows it
     due: "int | str"  #: in seconds, or as a pool writes it; false if none
+    is_afresh: bool  #: whether a success clears the checkpoint
 
 
 class Patience:
@@ -102,7 +103,7 @@ class Request:
     address = ""  #: of the store or the pool
     name = ""  #: the work ID, or the name of its semaphore
     ttl = FOR_EVER  #: of a lease that this process renews itself
-    has_time_limit = is_afresh = is_dry_run = is_pooled = is_place = False
+    has_time_limit = is_dry_run = is_pooled = is_place = False
 
     def is_prepared(self) -> bool:
         return True

@@ -121,7 +121,7 @@ class Store:
                         PRIOR_REASON=job.prior.reason,
                         PRIOR_HOLDER=job.prior.holder,
                         DUE=f"{job.due:%Y-%m-%dT%H:%M:%SZ}" if job.due else "",
-                        AFRESH="1" * job._request.is_afresh),
+                        AFRESH="1" * job._grant.is_afresh),
               self._redirect.as_pool(job) as pool):
             try:
                 yield

@@ -179,7 +179,7 @@ class OwnRun:
                       x.prior_holder.decode())
         return Grant(x.work_id.decode(), x.holder.decode(), x.token,
                      string_at(x.state, x.state_size), prior, x.table.decode(),
-                     x.store.decode(), due.value)
+                     x.store.decode(), due.value, bool(x.afresh))
 
     def window(self) -> tuple[float, str | None]:
         left, reason = c_double(), c_char_p()

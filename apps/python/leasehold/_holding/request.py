@@ -94,11 +94,9 @@ class OwnRequest(Request):
         self._work = c.text("work_id", work_id)
         self.address, self.has_time_limit = clients.url, bool(terms.time_limit)
         self.ttl = clients.ttl
-        # The library derives both from `every` and `once`. The wait for the
-        # store to open and a dry run are in this package, and must follow.
-        implied = terms.every or terms.once
-        self.is_afresh = bool(terms.afresh or implied and not terms.no_afresh)
-        self._waits = bool(terms.wait or implied)
+        # The wait for the store to open comes before the library can resolve
+        # the terms.
+        self._waits = bool(terms.wait or terms.every or terms.once)
         self.is_dry_run, self.is_place = bool(terms.dry_run), terms.places > 0
         self._is_spared = bool(self._step())
 

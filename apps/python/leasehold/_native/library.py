@@ -48,7 +48,8 @@ class Grant(Structure):
                 ("token", c_int64), ("state", c_void_p),
                 ("state_size", c_size_t), ("prior_exit", c_char_p),
                 ("prior_reason", c_char_p), ("prior_holder", c_char_p),
-                ("table", c_char_p), ("store", c_char_p)]
+                ("table", c_char_p), ("store", c_char_p),
+                ("afresh", c_int64)]
 
 
 def candidates() -> Iterator[str]:
