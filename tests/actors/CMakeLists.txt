@@ -5,6 +5,7 @@ leasehold_add_test(actors
     batches_test.cpp
     callbacks_test.cpp
     codec_test.cpp
+    conversation_test.cpp
     events_test.cpp
     gate_test.cpp
     leader_test.cpp

@@ -362,27 +362,22 @@ void alarm_keeper::on_answer(const backend::outcome& got) {
     self->how_.on_change();
   };
   if (got.ok()) {
-    attempts_ = 0;
+    outage_ = {};
     return go_on();
   }
+  // A record that the keeper cannot get or keep counts as an outage. The worker
+  // would take a code such as `lease_held` to be about the entity's own lease.
+  auto why = to_failure(got);
+  if (is_released(got.code) || got.code == ec::lease_held)
+    why = {.code = ec::unavailable,
+           .detail = "the record of its alarm was not free in time"};
+  const patience how{.limit = store_.how.ttl + 2 * alarm_record_ttl};
   auto now = store_.io.now();
-  if (attempts_++ == 0)
-    failing_since_ = now;
-  auto is_contended = is_released(got.code) || got.code == ec::lease_held;
-  if (!is_contended && !is_outage(got.code))
-    return give_up(to_error(got));
-  // If the keeper gives up because it cannot get or keep the alarm's record, it
-  // reports `unavailable`. The worker would take a code such as `lease_held` to
-  // be about the entity's own lease.
-  if (!how_.window->held()
-      || now - failing_since_ > store_.how.ttl + 2 * alarm_record_ttl)
-    return give_up(
-      is_contended ? leasehold::fail(
-        ec::unavailable, "the record of its alarm was not free in time")
-                   : to_error(got));
-  store_.after(
-    retry_wait(alarm_call_retries, attempts_, store_.how.random->fraction()),
-    go_on);
+  if (!how_.window->held() || !outage_.calls_for_repeat(why, how, now, now))
+    return give_up(to_error(why));
+  store_.after(retry_wait(alarm_call_retries, outage_.failures(),
+                          store_.how.random->fraction()),
+               go_on);
 }
 
 void alarm_keeper::give_up(caf::error why) {

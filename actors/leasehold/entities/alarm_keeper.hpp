@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/conversation/outage.hpp"
 #include "leasehold/entities/alarm_plan.hpp"
 #include "leasehold/entities/entity_state.hpp"
 #include "leasehold/entities/marker_scan.hpp"
@@ -208,9 +209,7 @@ private:
   std::int64_t checked_us_ = 0;
   queue_head verdict_ = queue_head::none;
   entity_alarm message_;
-  /// Calls that have failed in a row, and when the first of them did.
-  int attempts_ = 0;
-  fleet::moment failing_since_{0};
+  outage<fleet::moment> outage_;
   caf::error failure_;
   bool is_loaded_ = false;
   bool is_busy_ = false;

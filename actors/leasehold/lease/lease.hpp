@@ -43,8 +43,9 @@ public:
       lines_(this, record_calls_, repeater_, releases_),
       acquirer_(this, outbox_, repeater_, releases_, states_, record_calls_,
                 lines_, options_, std::bind_front(&lease::install, this)),
-      watches_(this), readers_(this, releases_, watches_, renewal_, options_,
-                               std::bind_front(&lease::wake_waiters, this)),
+      watches_(this),
+      readers_(this, record_calls_, releases_, watches_, renewal_, options_,
+               std::bind_front(&lease::wake_waiters, this)),
       joint_turns_(this, record_calls_, lines_, readers_),
       outer_(record_calls_, std::bind_front(&lease::begin_wait, this)) {
     // nop
@@ -203,7 +204,7 @@ private:
 
   /// Calls `begin` with a callback that answers the present message.
   caf::result<confirmation>
-  answer_later(const std::function<void(const stake::on_end&)>& begin);
+  answer_later(const std::function<void(const readers::on_end&)>& begin);
 
   using on_attempt = repeater::on_attempt;
 

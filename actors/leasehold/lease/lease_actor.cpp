@@ -74,7 +74,7 @@ lease::behavior_type lease::make_behavior() {
     [this](release_request& x) { return release(x); },
     [this](forget_request& x) { return forget(x); },
     [this](const await_releases& x) {
-      return answer_later([&](const stake::on_end& reply) {
+      return answer_later([&](const readers::on_end& reply) {
         auto confirm = [reply] { reply(caf::error{}); };
         await(x, confirm);
       });

@@ -27,48 +27,53 @@ const std::vector<command_lease>& leases_of_ancestors() {
   return *all;
 }
 
+/// Whether `outer` is the lease `name`, or one of its places.
+bool is_under_name(const command_lease& outer, std::string_view name) {
+  auto place = fleet::place_in(outer.work_id);
+  return outer.work_id == name
+         || (place.number != 0 && place.semaphore == name);
+}
+
+bool shows_held(const backend::listing& got, const command_lease& outer) {
+  return std::ranges::any_of(got.rows, [&](const backend::row& x) {
+    return fleet::is_held(x, got.now_us)
+           && (outer.token.empty()
+               || outer.is(x.work_id, x.holder_id, x.number));
+  });
+}
+
 } // namespace
 
 void outer_leases::check(grant_call x) {
   const auto& wanted = x.request;
   auto meets_line = wanted.wait || wanted.style != wait_style::plain
                     || wanted.places != 0 || x.is_reader;
-  if (meets_line && !wanted.is_nested)
-    check_from(0, std::move(x));
+  auto has_name = [&](auto& y) { return is_under_name(y, wanted.work_id); };
+  if (meets_line && !wanted.is_nested
+      && std::ranges::any_of(leases_of_ancestors(), has_name))
+    calls_.start(ask_store(std::move(x)));
   else
     go_on_(std::move(x));
 }
 
-void outer_leases::check_from(std::size_t index, grant_call x) {
-  const auto& all = leases_of_ancestors();
-  auto has_name = [&name = x.request.work_id](const std::string& id) {
-    auto place = fleet::place_in(id);
-    return id == name || (place.number != 0 && place.semaphore == name);
-  };
-  while (index < all.size() && !has_name(all[index].work_id))
-    ++index;
-  if (index == all.size())
-    return go_on_(std::move(x));
-  checking_.emplace(++last_id_, std::move(x));
-  auto then = [this, index, &outer = all[index], id = last_id_](auto& got) {
-    auto node = checking_.extract(id);
-    if (!node)
-      return;
-    auto& call = node.mapped();
-    auto is_outer = [&](const backend::row& y) {
-      return fleet::is_held(y, got.now_us)
-             && (outer.token.empty()
-                 || outer.is(y.work_id, y.holder_id, y.number));
-    };
+task<> outer_leases::ask_store(grant_call x) {
+  auto name = x.request.work_id;
+  auto id = ++last_id_;
+  checking_.emplace(id, std::move(x));
+  auto is_nested = false;
+  for (const auto& outer : leases_of_ancestors()) {
+    if (is_nested || !is_under_name(outer, name))
+      continue;
+    const backend::list_query query{.work_id = outer.work_id};
+    auto got = co_await calls_.list(query);
+    if (!checking_.contains(id))
+      co_return;
     // Without an answer, a refusal is better than a wait that never ends.
-    call.request.is_nested
-      = got.code != ec::none || std::ranges::any_of(got.rows, is_outer);
-    if (call.request.is_nested)
-      go_on_(std::move(call));
-    else
-      check_from(index + 1, std::move(call));
-  };
-  calls_.list({.work_id = all[index].work_id}, record_calls::never, then);
+    is_nested = got.code != ec::none || shows_held(got, outer);
+  }
+  auto node = checking_.extract(id);
+  node.mapped().request.is_nested = is_nested;
+  go_on_(std::move(node.mapped()));
 }
 
 void outer_leases::cancel(std::uint64_t ticket) {

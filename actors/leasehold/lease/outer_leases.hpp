@@ -28,8 +28,8 @@ public:
   void close();
 
 private:
-  /// Goes on with the ancestor's lease that has this index.
-  void check_from(std::size_t index, grant_call x);
+  /// Asks the store about each lease of an ancestor that has the call's name.
+  task<> ask_store(grant_call x);
 
   record_calls& calls_;
   const std::function<void(grant_call)> go_on_;

@@ -171,7 +171,7 @@ void lease::record_checkpoint(const token& tok, ec code, std::uint32_t digest) {
 }
 
 caf::result<confirmation>
-lease::answer_later(const std::function<void(const stake::on_end&)>& begin) {
+lease::answer_later(const std::function<void(const readers::on_end&)>& begin) {
   auto promise = make_promise(nullptr);
   caf::result<confirmation> result = *promise;
   begin([promise](const caf::error& why) {

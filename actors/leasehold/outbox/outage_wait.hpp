@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "leasehold/duration.hpp"
+#include "leasehold/conversation/outage.hpp"
 #include "leasehold/protocol/call_repeats.hpp"
 
 #include <algorithm>
-#include <optional>
 #include <utility>
 
 namespace leasehold::internal {
@@ -18,7 +17,8 @@ void tell_from_timeout(Answer& got) {
     got.also = std::exchange(got.code, ec::unavailable);
 }
 
-/// Decides whether an acquire is tried again after a failure of the store.
+/// The patience of an acquire, which depends on its `repeats` and on whether it
+/// was waiting already.
 class outage_wait {
 public:
   /// The time between attempts during an outage.
@@ -53,21 +53,21 @@ public:
     if (!is_outage(code_of(why)) || rule == acquire_repeats::never)
       return false;
     error_ = why;
-    is_in_doubt_ = is_in_doubt_ || why == ec::unknown_outcome;
-    since_ = since_.value_or(sent);
+    patience how{.limit = doubt_limit(ttl), .needs_doubt = true};
     if (rule == acquire_repeats::always
-        || (is_waiting_ && rule == acquire_repeats::once_waiting))
-      return now - *since_ < ttl;
-    // Do not count all the time that a slow attempt took to fail, since the
-    // store may be back by now.
-    if (rule == acquire_repeats::once_waiting)
+        || (is_waiting_ && rule == acquire_repeats::once_waiting)) {
+      how = {.limit = ttl};
+    } else if (rule == acquire_repeats::once_waiting) {
+      // Do not count all the time that a slow attempt took to fail, since the
+      // store may be back by now.
       now = std::min(now, sent + 2 * pause);
-    return is_in_doubt_ && now - *since_ < doubt_limit(ttl);
+    }
+    return outage_.calls_for_repeat(to_failure(why), how, sent, now);
   }
 
   /// Whether an attempt in this outage may have got the lease.
   bool is_in_doubt() const noexcept {
-    return is_in_doubt_;
+    return outage_.is_in_doubt();
   }
 
   /// The last error of the current outage; no error if there is no outage.
@@ -77,8 +77,7 @@ public:
 
 private:
   caf::error error_;
-  std::optional<caf::actor_clock::time_point> since_;
-  bool is_in_doubt_ = false;
+  outage<caf::actor_clock::time_point> outage_;
   bool is_waiting_ = false;
 };
 

@@ -12,65 +12,94 @@ record_calls::record_calls(lease_impl::base* self, outbox& out,
   // nop
 }
 
-void record_calls::list(const backend::list_query& query,
-                        const patience& repeats,
-                        const std::function<void(backend::listing&)>& then) {
-  io_.list(query, [=, this](backend::listing& got) {
-    tell_from_timeout(got);
-    if (is_outage(got.code) && repeats(fail(got.code, got.detail, got.also)))
-      after_pause([=, this] { list(query, repeats, then); });
-    else
-      then(got);
-  });
+task<backend::listing> record_calls::list(backend::list_query query,
+                                          patience how) {
+  outage<window_time> so_far;
+  for (;;) {
+    auto sent = options.clock->now();
+    auto got = co_await list_once(query);
+    if (!so_far.calls_for_repeat(to_failure(got), how, sent,
+                                 options.clock->now()))
+      co_return got;
+    co_await pause();
+  }
 }
 
-void record_calls::execute(
-  const std::vector<backend::operation>& ops, const patience& repeats,
-  const std::function<void(outcomes&, window_time)>& then) {
-  auto conclude = [=, this, sent = options.clock->now()](outcomes& all) {
-    auto bad = std::ranges::find_if(all, is_outage, &backend::outcome::code);
-    if (bad != all.end() && repeats(to_error(*bad)))
-      after_pause([=, this] { execute(ops, repeats, then); });
-    else
-      then(all, sent);
-  };
-  auto all = std::make_shared<outcomes>(ops.size());
-  auto open = std::make_shared<std::size_t>(ops.size());
-  for (std::size_t i = 0; i < ops.size(); ++i)
-    outbox_.submit(ops[i], [=, this](backend::outcome& got, const send_time&) {
-      tell_from_timeout(got);
-      (*all)[i] = std::move(got);
-      if (--*open == 0 && !is_closed_)
-        conclude(*all);
-    });
+task<record_calls::answer>
+record_calls::execute(std::vector<backend::operation> ops, patience how) {
+  outage<window_time> so_far;
+  for (auto is_repeat = false;; is_repeat = true) {
+    auto sent = options.clock->now();
+    auto got = co_await execute_once(ops);
+    auto bad = std::ranges::find_if(got, is_outage, &backend::outcome::code);
+    if (bad == got.end()
+        || !so_far.calls_for_repeat(to_failure(*bad), how, sent,
+                                    options.clock->now()))
+      co_return {std::move(got), sent, is_repeat};
+    co_await pause();
+  }
+}
+
+task<record_calls::answer> record_calls::execute(backend::operation op,
+                                                 patience how) {
+  return execute(std::vector{std::move(op)}, how);
 }
 
 void record_calls::drop(const token& tok) {
   outbox_.submit(backend::operation::forget(tok), [](auto&, auto&) {});
 }
 
-void record_calls::after_pause(std::function<void()> retry) {
+awaited<backend::listing>
+record_calls::list_once(const backend::list_query& query) {
+  awaited<backend::listing> result;
+  io_.list(query, [then = result.callback()](backend::listing& got) {
+    tell_from_timeout(got);
+    then(std::move(got));
+  });
+  return result;
+}
+
+awaited<std::vector<backend::outcome>>
+record_calls::execute_once(const std::vector<backend::operation>& ops) {
+  awaited<std::vector<backend::outcome>> result;
+  auto all = std::make_shared<std::vector<backend::outcome>>(ops.size());
+  auto open = std::make_shared<std::size_t>(ops.size());
+  auto then = result.callback();
+  for (std::size_t i = 0; i < ops.size(); ++i)
+    outbox_.submit(ops[i], [=](backend::outcome& got, const send_time&) {
+      tell_from_timeout(got);
+      (*all)[i] = std::move(got);
+      if (--*open == 0)
+        then(std::move(*all));
+    });
+  return result;
+}
+
+awaited<> record_calls::pause() {
   using namespace std::chrono_literals;
   // The pauses differ, because on etcd readers also fail by racing each other.
-  auto pause = 100ms + 300ms * options.random->fraction();
-  retries_.emplace(++last_retry_, std::move(retry));
-  alarms_.set(last_retry_,
-              self_->clock().now() + std::chrono::ceil<duration>(pause));
+  auto length = 100ms + 300ms * options.random->fraction();
+  awaited<> result;
+  paused_.emplace(++last_pause_, result.callback());
+  alarms_.set(last_pause_,
+              self_->clock().now() + std::chrono::ceil<duration>(length));
   alarms_.arm(self_, lease_impl{self_});
+  return result;
 }
 
 void record_calls::on_wake() {
   io_.on_wake();
   while (auto id = alarms_.pop_due(self_->clock().now()))
-    retries_.extract(*id).mapped()();
+    paused_.extract(*id).mapped()();
   alarms_.arm(self_, lease_impl{self_});
 }
 
 void record_calls::close() {
   is_closed_ = true;
+  tasks_.close();
   io_.close();
   alarms_.clear();
-  retries_.clear();
+  paused_.clear();
 }
 
 } // namespace leasehold::internal

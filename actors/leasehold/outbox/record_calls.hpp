@@ -2,43 +2,47 @@
 #pragma once
 
 #include "leasehold/backend/actor_port.hpp"
+#include "leasehold/conversation/outage.hpp"
+#include "leasehold/conversation/task.hpp"
 #include "leasehold/outbox/pending_releases.hpp"
 
 namespace leasehold::internal {
 
-/// Sends the store calls of a LEASE's stakes and lines, and repeats them during
-/// an outage. After `close` it calls nothing back.
+/// Runs the conversations that a LEASE has with the store about its own
+/// records, such as those of lines and stakes. It owns their tasks, sends their
+/// calls, and repeats those during an outage.
 class record_calls {
 public:
-  using outcomes = std::vector<backend::outcome>;
-
-  /// Gets the error of an attempt that met an outage, and says whether to try
-  /// again.
-  using patience = std::function<bool(const caf::error&)>;
-
-  /// The patience of a call that is not repeated.
-  static bool never(const caf::error&) {
-    return false;
-  }
+  /// The result of the last attempt.
+  struct answer {
+    std::vector<backend::outcome> outcomes;
+    /// A time before that attempt was sent.
+    window_time sent;
+    /// An earlier attempt has met an outage.
+    bool is_repeat = false;
+  };
 
   /// All arguments must outlive this object.
   record_calls(lease_impl::base* self, outbox& out,
                const lease_options& options);
 
-  void list(const backend::list_query& query, const patience& repeats,
-            const std::function<void(backend::listing&)>& then);
+  void start(task<> conversation) {
+    tasks_.start(std::move(conversation));
+  }
 
-  /// If one operation meets an outage, all are repeated. `then` also gets a
-  /// time before the last attempt was sent.
-  void execute(const std::vector<backend::operation>& ops,
-               const patience& repeats,
-               const std::function<void(outcomes&, window_time)>& then);
+  task<backend::listing> list(backend::list_query query, patience how = {});
+
+  /// If one operation meets an outage, all are repeated.
+  task<answer> execute(std::vector<backend::operation> ops, patience how = {});
+
+  task<answer> execute(backend::operation op, patience how = {});
 
   /// Deletes a record if that works at once.
   void drop(const token& tok);
 
   void on_wake();
 
+  /// Destroys all conversations. No further one starts.
   void close();
 
   bool is_closed() const noexcept {
@@ -52,14 +56,20 @@ public:
   const lease_options& options;
 
 private:
-  void after_pause(std::function<void()> retry);
+  awaited<backend::listing> list_once(const backend::list_query& query);
+
+  awaited<std::vector<backend::outcome>>
+  execute_once(const std::vector<backend::operation>& ops);
+
+  awaited<> pause();
 
   lease_impl::base* self_;
   outbox& outbox_;
   fleet::actor_port<lease_impl> io_;
-  std::unordered_map<std::uint64_t, std::function<void()>> retries_;
-  std::uint64_t last_retry_ = 0;
+  std::unordered_map<std::uint64_t, std::function<void()>> paused_;
+  std::uint64_t last_pause_ = 0;
   alarms<std::uint64_t> alarms_;
+  task_set tasks_;
   bool is_closed_ = false;
 };
 

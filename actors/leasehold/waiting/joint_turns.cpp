@@ -40,7 +40,7 @@ std::int64_t token_of_place(const backend::listing& got,
 void joint_turns::start(grant_call wanted) {
   auto& request = wanted.request;
   if (auto valid = check_joint_call(wanted); !valid)
-    return wanted.refuse(fail(valid.error().code, valid.error().detail));
+    return wanted.refuse(to_error(valid.error()));
   auto terms = request.ttl > 0s ? own_terms(request.ttl, request.renew)
                                 : default_terms(options_);
   if (!terms)
@@ -166,7 +166,7 @@ joint_turns::front_of(call_queue& queue, std::set<std::string>& settled) {
 
 void joint_turns::on_list(const queue_ptr& queue, backend::listing& got) {
   if (got.code != ec::none)
-    return fail_all(queue, fail(got.code, got.detail, got.also));
+    return fail_all(queue, to_error(to_failure(got)));
   auto& at = *queue->at;
   count_places(*queue, got);
   std::set<std::string> settled;
@@ -187,24 +187,13 @@ void joint_turns::on_list(const queue_ptr& queue, backend::listing& got) {
   auto seen = lines_.judge(at, own, std::move(settled), got, luck);
   if (!seen.turns.front()) {
     queue->refused.clear();
-    queue->verdict = {refusal_by_line(at.claim, seen)};
+    queue->verdict = {.why = refusal_by_line(at.claim, seen)};
     return end_round(queue, seen);
   }
-  auto rows = std::make_shared<const backend::listing>(std::move(got));
-  auto then
-    = lines_.in_round(queue->at, [=, this](const entry_verdict& verdict) {
-        on_verdict(queue, seen, *rows, verdict);
-      });
-  auto asked = readers_.open_stake(at.claim);
-  queue->is_entering = !asked;
-  if (!asked)
-    asked
-      = std::make_shared<stake>(store_calls_, at.claim, front.front()->terms);
-  queue->asked = asked;
-  asked->outlasts_outages
-    = front.front()->request.repeats > acquire_repeats::in_doubt;
-  queue->is_entering ? asked->enter(*rows, queue->barred, then)
-                     : asked->admit(then);
+  const auto& first = *front.front();
+  lines_.in_round(queue->at,
+                  take_turn(queue, std::move(seen), std::move(got), first.terms,
+                            first.request.repeats > acquire_repeats::in_doubt));
 }
 
 void joint_turns::count_places(call_queue& queue, const backend::listing& got) {
@@ -226,37 +215,58 @@ void joint_turns::count_places(call_queue& queue, const backend::listing& got) {
       turn_back(*x);
 }
 
-void joint_turns::on_verdict(const queue_ptr& queue, const line_view& seen,
-                             const backend::listing& got,
-                             const entry_verdict& verdict) {
-  auto own = queue->asked.lock();
-  auto is_new = std::exchange(queue->is_entering, false);
-  const auto& at = queue->at;
-  // The holders of the stake may all have left during the round.
-  if (!is_new && readers_.open_stake(at->claim) != own)
-    return lines_.look(at);
-  if (verdict.number != queue->verdict.number
-      || verdict.is_changing != queue->verdict.is_changing)
-    at->moved_at = queue->refused_since = self_->clock().now();
-  queue->verdict = verdict;
-  queue->barred = verdict.is_barred ? verdict.number : queue->barred;
-  if (!verdict.why || verdict.why == ec::lease_held)
-    queue->outage.on_answer();
-  if (!verdict.why && !admit(*queue, seen, got, own, is_new) && is_new) {
+task<> joint_turns::take_turn(queue_ptr queue, line_view seen,
+                              backend::listing got, lease_terms_ptr terms,
+                              bool outlasts_outages) {
+  const auto& claim = queue->at->claim;
+  auto own = readers_.open_stake(claim);
+  auto is_new = own == nullptr;
+  entry_verdict verdict;
+  if (is_new) {
+    own = std::make_shared<stake>(record_calls_, claim, std::move(terms));
+    queue->entering = own;
+    verdict = co_await own->enter(got, queue->barred, outlasts_outages);
+    queue->entering = nullptr;
+  } else {
+    verdict = co_await own->admit();
+    // The holders of the stake may all have left during the round.
+    if (readers_.open_stake(claim) != own)
+      co_return lines_.look(queue->at);
+  }
+  note_verdict(*queue, verdict);
+  if (verdict.admits() && !admit(*queue, seen, got, own, is_new) && is_new) {
     auto settle = queue->settle ? std::exchange(queue->settle, nullptr)
-                                : readers_.owe(own, at->claim.name, overtime);
-    own->leave([settle](auto&) { settle(); });
+                                : readers_.owe(own, claim.name, overtime);
+    record_calls_.start(leave_unused(own, std::move(settle)));
   } else if (queue->settle) {
     queue->settle();
   }
-  if (verdict.why && verdict.why != ec::lease_held)
-    return fail_all(queue, verdict.why);
-  end_round(queue, seen);
+  if (verdict.admits() || verdict.why.code == ec::lease_held)
+    end_round(queue, seen);
+  else
+    fail_all(queue, to_error(verdict.why));
+}
+
+void joint_turns::note_verdict(call_queue& queue,
+                               const entry_verdict& verdict) {
+  if (verdict.number != queue.verdict.number
+      || verdict.is_changing != queue.verdict.is_changing)
+    queue.at->moved_at = queue.refused_since = self_->clock().now();
+  queue.verdict = verdict;
+  if (verdict.is_barred)
+    queue.barred = verdict.number;
+  if (verdict.admits() || verdict.why.code == ec::lease_held)
+    queue.outage.on_answer();
+}
+
+task<> joint_turns::leave_unused(stake_ptr own, std::function<void()> settle) {
+  std::ignore = co_await own->leave();
+  settle();
 }
 
 bool joint_turns::admit(call_queue& queue, const line_view& seen,
-                        const backend::listing& got,
-                        const readers::stake_ptr& own, bool is_new) {
+                        const backend::listing& got, const stake_ptr& own,
+                        bool is_new) {
   auto& at = *queue.at;
   std::size_t count = 0;
   for (auto pos = queue.ids.begin(); pos != queue.ids.end();) {
@@ -298,8 +308,8 @@ void joint_turns::end_round(const queue_ptr& queue, const line_view& seen) {
              && now - x.began < options_.store_timeout.value()))
       answer(x, x.refusal             ? x.refusal
                 : at->claim.is_nested ? own_lock_refusal(at->claim.name)
-                : verdict.why         ? verdict.why
-                                      : refusal_by_line(at->claim, seen));
+                : verdict.admits() ? to_error(refusal_by_line(at->claim, seen))
+                                   : to_error(verdict.why));
   std::size_t records = 0;
   // The pause for a change is too short to be worth a record.
   auto room = verdict.is_changing && at->records.empty() ? 0 : at->claim.room();
@@ -363,7 +373,7 @@ void joint_turns::try_place(call& x, std::int64_t listed_number) {
           [then](caf::error& why) { then(why); });
 }
 
-void joint_turns::turn_back(call& x, const caf::error& failure) {
+void joint_turns::turn_back(call& x, const caf::error& why) {
   // The release of a place releases its reader too.
   if (x.won)
     post_anon(lease_impl{self_},
@@ -378,29 +388,29 @@ void joint_turns::turn_back(call& x, const caf::error& failure) {
   auto pause = moving_line_poll * (1 - options_.random->fraction() / 2);
   lines_.look(x.queue->at,
               self_->clock().now() + std::chrono::floor<duration>(pause));
-  wait_on(x, failure);
+  wait_on(x, why);
 }
 
-void joint_turns::fail_all(const queue_ptr& queue, const caf::error& failure) {
+void joint_turns::fail_all(const queue_ptr& queue, const caf::error& why) {
   for (auto id : std::set{queue->ids})
     if (auto& x = calls_.at(id); x.won)
-      turn_back(x, failure);
+      turn_back(x, why);
     else if (!x.reader && (id <= queue->listed_for || x.refusal))
-      wait_on(x, failure);
+      wait_on(x, why);
 }
 
-void joint_turns::wait_on(call& x, const caf::error& failure) {
-  if (failure) {
+void joint_turns::wait_on(call& x, const caf::error& why) {
+  if (why) {
     auto& queue = *x.queue;
     auto now = self_->clock().now();
     lines_.retry(queue.at);
     if (queue.impatient.contains(x.id)
-        || !queue.outage.outlasts(failure, x.request.repeats, x.terms->ttl, now,
+        || !queue.outage.outlasts(why, x.request.repeats, x.terms->ttl, now,
                                   now))
-      return answer(x, failure);
+      return answer(x, why);
   }
   if (x.refusal)
-    answer(x, failure && x.refusal != ec::cancelled ? failure : x.refusal);
+    answer(x, why && x.refusal != ec::cancelled ? why : x.refusal);
 }
 
 void joint_turns::answer(call& x, caf::expected<grant> what, duration limit) {
@@ -415,7 +425,7 @@ void joint_turns::answer(call& x, caf::expected<grant> what, duration limit) {
   if (!x.record.empty())
     lines_.erase(x.record);
   if (queue.ids.empty()) {
-    if (auto own = queue.asked.lock(); own && queue.is_entering) {
+    if (const auto& own = queue.entering) {
       // A token that is left half opened keeps everybody out for its ttl.
       if (at.claim.places != 0 || own->lock.number() != 0)
         limit = outage_wait::settle_limit(own->terms->ttl,

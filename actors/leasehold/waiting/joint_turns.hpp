@@ -20,7 +20,7 @@ public:
   /// All references must outlive this object.
   joint_turns(lease_impl::base* self, record_calls& calls, lines& all,
               readers& granted)
-    : self_(self), store_calls_(calls), lines_(all), readers_(granted),
+    : self_(self), record_calls_(calls), lines_(all), readers_(granted),
       options_(calls.options) {
     // nop
   }
@@ -55,9 +55,8 @@ private:
     /// tokens that the list had shown. An open transaction can hold a place
     /// that looks free, so each counts as taken while it has that token.
     std::map<std::string, std::int64_t> refused;
-    /// The stake that the round is entering or confirming.
-    readers::stake_ptr::weak_type asked;
-    bool is_entering = false;
+    /// The stake that the round is entering, if it is.
+    stake_ptr entering;
     /// Set if the queue has ended meanwhile; see readers::owe.
     std::function<void()> settle;
     /// The last answer about the stake, and since when its token is in the way.
@@ -98,14 +97,20 @@ private:
   /// Grants each place that was won before the list, unless too many are held.
   void count_places(call_queue& queue, const backend::listing& got);
 
-  void on_verdict(const queue_ptr& queue, const line_view& seen,
-                  const backend::listing& got, const entry_verdict& verdict);
+  /// Enters a stake or confirms the open one, and admits those whose turn it
+  /// is. `terms` and `outlasts_outages` are those of the first of them.
+  task<> take_turn(queue_ptr queue, line_view seen, backend::listing got,
+                   lease_terms_ptr terms, bool outlasts_outages);
+
+  void note_verdict(call_queue& queue, const entry_verdict& verdict);
+
+  /// Leaves a stake that no call wants any more, and then calls `settle`.
+  static task<> leave_unused(stake_ptr own, std::function<void()> settle);
 
   /// Makes readers of the calls whose turn it is. Returns whether there was
   /// one.
   bool admit(call_queue& queue, const line_view& seen,
-             const backend::listing& got, const readers::stake_ptr& own,
-             bool is_new);
+             const backend::listing& got, const stake_ptr& own, bool is_new);
 
   /// Refuses the calls that cannot wait, and keeps the records of the others.
   void end_round(const queue_ptr& queue, const line_view& seen);
@@ -113,22 +118,22 @@ private:
   void try_place(call& x, std::int64_t listed_number);
 
   /// Gives back what the attempt at a place has got. The call waits on.
-  void turn_back(call& x, const caf::error& failure = {});
+  void turn_back(call& x, const caf::error& why = {});
 
   void on_deadline(call& x);
 
-  void fail_all(const queue_ptr& queue, const caf::error& failure);
+  void fail_all(const queue_ptr& queue, const caf::error& why);
 
   /// The call waits on, unless it was refused meanwhile or does not outlast the
-  /// `failure`.
-  void wait_on(call& x, const caf::error& failure);
+  /// failure `why`.
+  void wait_on(call& x, const caf::error& why);
 
   /// If it was the last call and a stake is being entered, the process waits
   /// for that for at most `limit` before it exits.
   void answer(call& x, caf::expected<grant> what, duration limit = overtime);
 
   lease_impl::base* self_;
-  record_calls& store_calls_;
+  record_calls& record_calls_;
   lines& lines_;
   readers& readers_;
   const lease_options& options_;

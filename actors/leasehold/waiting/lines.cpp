@@ -61,13 +61,26 @@ void lines::proceed(const position_ptr& x) {
   }
   rounds_.clear(x->key);
   x->next_round = now + default_poll;
+  in_round(x, read(x));
+}
+
+void lines::in_round(const position_ptr& x, task<> conversation) {
+  calls_.start(count_as_pending(x, std::move(conversation)));
+}
+
+task<> lines::count_as_pending(position_ptr x, task<> conversation) {
+  ++x->pending;
+  co_await std::move(conversation);
+  --x->pending;
+  proceed(x);
+}
+
+task<> lines::read(position_ptr x) {
   if (x->before_list)
     x->before_list();
-  calls_.list(line_query(x->claim), record_calls::never,
-              in_round(x, [x](backend::listing& got) {
-                if (!x->is_over)
-                  x->on_list(got);
-              }));
+  auto got = co_await calls_.list(line_query(x->claim));
+  if (!x->is_over)
+    x->on_list(got);
 }
 
 line_view lines::judge(position& x, const std::vector<token>& own,
@@ -129,54 +142,59 @@ void lines::keep(const position_ptr& x, std::size_t count) {
     ops.push_back(backend::operation::acquire(
       fleet::waiter_work_id(x->claim.name, calls_.options.random->next()),
       holder, fleet::waiter_ttl));
-  if (ops.empty())
-    return;
-  if (may_delete_ || !x->claim.is_writer())
-    return write(x, std::move(ops));
-  // A writer can do without a record, and must not leave one behind. So it
-  // first finds out whether its database user may delete any.
-  auto none
-    = token_access::make(fleet::waiter_work_id(x->claim.name, 0), holder, 1, 0);
-  calls_.execute(
-    {backend::operation::forget(none)}, record_calls::never,
-    in_round(x, [this, x, ops](record_calls::outcomes& got, window_time) {
-      may_delete_ = is_released(got.front().code);
-      if (!x->is_over)
-        may_delete_ ? write(x, ops) : x->on_write(to_error(got.front()));
-    }));
+  if (!ops.empty())
+    in_round(x, write(x, std::move(ops)));
 }
 
-void lines::write(const position_ptr& x, std::vector<backend::operation> ops) {
-  auto then = [this, x, ops](record_calls::outcomes& got, window_time) {
-    x->is_writing = false;
-    caf::error why;
-    for (std::size_t i = 0; i < ops.size(); ++i) {
-      const auto& op = ops[i];
-      auto is_new = op.kind == backend::op_kind::acquire;
-      if (!is_released(got[i].code))
-        why = to_error(got[i]);
-      else if (is_new || !got[i].ok())
-        x->next_round = time_point::min();
-      if (is_new && got[i].ok())
-        put_back(
-          *x, token_access::make(op.work_id, op.holder_id, got[i].number, 0));
-      else if (!got[i].ok() && is_released(got[i].code))
-        std::erase_if(x->records,
-                      [&op](auto& y) { return y.work_id() == op.work_id; });
-    }
-    if (!x->is_over)
-      return x->on_write(why);
-    // Those who wait for the debt would not wait for a new pending release.
-    std::vector deletions(std::from_range,
-                          std::views::transform(std::exchange(x->records, {}),
-                                                &backend::operation::forget));
-    if (deletions.empty())
-      return releases_.remove(x->debt);
-    calls_.execute(deletions, record_calls::never,
-                   [this, x](auto&, auto) { releases_.remove(x->debt); });
-  };
+task<> lines::write(position_ptr x, std::vector<backend::operation> ops) {
+  // A writer can do without a record, and must not leave one behind. So it
+  // first finds out whether its database user may delete any.
+  if (!may_delete_ && x->claim.is_writer()) {
+    auto none = token_access::make(
+      fleet::waiter_work_id(x->claim.name, 0),
+      waiter_holder_id(calls_.options.holder_id, x->claim), 1, 0);
+    auto probe = co_await calls_.execute(backend::operation::forget(none));
+    may_delete_ = is_released(probe.outcomes.front().code);
+    if (x->is_over)
+      co_return;
+    if (!may_delete_)
+      co_return x->on_write(to_error(probe.outcomes.front()));
+  }
   x->is_writing = true;
-  calls_.execute(ops, record_calls::never, in_round(x, then));
+  auto got = co_await calls_.execute(ops);
+  x->is_writing = false;
+  auto why = note_writes(*x, ops, got.outcomes);
+  if (!x->is_over)
+    co_return x->on_write(why);
+  // The position was closed meanwhile. Those who wait for its debt would not
+  // wait for a new pending release, so the records are deleted here.
+  std::vector deletions(std::from_range,
+                        std::views::transform(std::exchange(x->records, {}),
+                                              &backend::operation::forget));
+  if (!deletions.empty())
+    co_await calls_.execute(std::move(deletions));
+  releases_.remove(x->debt);
+}
+
+caf::error lines::note_writes(position& x,
+                              const std::vector<backend::operation>& ops,
+                              const std::vector<backend::outcome>& got) {
+  caf::error why;
+  for (std::size_t i = 0; i < ops.size(); ++i) {
+    const auto& op = ops[i];
+    auto is_new = op.kind == backend::op_kind::acquire;
+    if (!is_released(got[i].code))
+      why = to_error(got[i]);
+    else if (is_new || !got[i].ok())
+      x.next_round = time_point::min();
+    if (is_new && got[i].ok())
+      put_back(x,
+               token_access::make(op.work_id, op.holder_id, got[i].number, 0));
+    else if (!got[i].ok() && is_released(got[i].code))
+      std::erase_if(x.records,
+                    [&op](auto& y) { return y.work_id() == op.work_id; });
+  }
+  return why;
 }
 
 void lines::put_back(position& x, token record) {

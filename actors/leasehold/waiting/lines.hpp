@@ -32,7 +32,7 @@ public:
     std::set<std::string> ahead;
     std::pair<std::int64_t, std::int64_t> front;
     time_point moved_at;
-    /// The calls of the round that are in flight.
+    /// The conversations of the round that are not over.
     std::size_t pending = 0;
     /// The next round begins at the later of these two times.
     time_point next_round = time_point::max();
@@ -65,16 +65,8 @@ public:
   /// After a failure: pauses, and then writes the records again.
   void retry(const position_ptr& x);
 
-  /// Makes a callback that the round waits for.
-  template <class F>
-  auto in_round(const position_ptr& x, F then) {
-    ++x->pending;
-    return [this, x, then](auto&&... got) {
-      then(got...);
-      --x->pending;
-      proceed(x);
-    };
-  }
+  /// Starts a conversation that the round waits for.
+  void in_round(const position_ptr& x, task<> conversation);
 
   /// Judges a list for the callers `own`; see view_of_line.
   line_view judge(position& x, const std::vector<token>& own,
@@ -113,7 +105,17 @@ private:
   /// Between rounds: begins or schedules the next.
   void proceed(const position_ptr& x);
 
-  void write(const position_ptr& x, std::vector<backend::operation> ops);
+  task<> count_as_pending(position_ptr x, task<> conversation);
+
+  task<> read(position_ptr x);
+
+  /// Writes and renews the records of a position.
+  task<> write(position_ptr x, std::vector<backend::operation> ops);
+
+  /// Updates `records` by the outcomes of `ops`.
+  static caf::error note_writes(position& x,
+                                const std::vector<backend::operation>& ops,
+                                const std::vector<backend::outcome>& got);
 
   lease_impl::base* self_;
   record_calls& calls_;

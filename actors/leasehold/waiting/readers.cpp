@@ -6,16 +6,16 @@
 
 namespace leasehold::internal {
 
-readers::readers(lease_impl::base* self, pending_releases& releases,
-                 watches& monitors, const renewal_impl& renewal,
-                 const lease_options& options,
+readers::readers(lease_impl::base* self, record_calls& calls,
+                 pending_releases& releases, watches& monitors,
+                 const renewal_impl& renewal, const lease_options& options,
                  std::function<void(const std::string&)> on_free)
-  : self_(self), releases_(releases), watches_(monitors), renewal_(renewal),
-    options_(options), on_free_(std::move(on_free)) {
+  : self_(self), calls_(calls), releases_(releases), watches_(monitors),
+    renewal_(renewal), options_(options), on_free_(std::move(on_free)) {
   // nop
 }
 
-readers::stake_ptr readers::open_stake(const line_claim& claim) {
+stake_ptr readers::open_stake(const line_claim& claim) {
   for (auto [pos, end] = open_.equal_range(claim.name); pos != end; ++pos) {
     auto& own = pos->second->own;
     if (own->window->held() && claim.is_joint() && own->claim.is_joint()
@@ -87,8 +87,13 @@ void readers::on_loss(const group_ptr& x, const caf::error& why) {
   close(*x, why);
   // After a `break`, the beacon would otherwise stay until the next sweep.
   if (why == ec::fenced)
-    x->own->drop_beacon([settle = owe(x->own, x->own->lock.work_id(),
-                                      overtime)](auto&) { settle(); });
+    calls_.start(drop_lost_beacon(x->own));
+}
+
+task<> readers::drop_lost_beacon(stake_ptr own) {
+  auto settle = owe(own, own->lock.work_id(), overtime);
+  std::ignore = co_await own->drop_beacon();
+  settle();
 }
 
 void readers::close(group& x, const caf::error& reason) {
@@ -120,13 +125,12 @@ void readers::stop_all(const caf::error& reason) {
     close(*group_ptr{open_.begin()->second}, reason);
 }
 
-record_calls::patience readers::await(const lease_window_ptr& debt,
-                                      const std::string& name,
-                                      const repeats_ptr& repeats) {
+consent readers::await(const lease_window_ptr& debt, const std::string& name,
+                       const repeats_ptr& repeats) {
   releases_.add(debt, name, repeats);
-  return [this, debt, repeats](const caf::error& why) {
+  return [this, debt, repeats](const failure& why) {
     if (repeats)
-      repeats->note_error(why);
+      repeats->note_error(to_error(why));
     releases_.note_delay(debt);
     return releases_.contains(debt) && debt->held()
            && !(repeats && repeats->is_given_up);
@@ -141,55 +145,55 @@ std::function<void()> readers::owe(const stake_ptr& own,
 }
 
 void readers::release(const token& tok, exit_mode exit,
-                      const repeats_ptr& repeats, const stake::on_end& then) {
+                      const repeats_ptr& repeats, const on_end& then) {
   // The reader of a place may have been pruned, or dropped at the end.
   if (!contains(tok))
     return then({});
   stop(tok);
   auto x = readers_.extract(key_of(tok)).mapped();
+  calls_.start(withdraw(std::move(x), tok, exit, repeats, then));
+}
+
+task<> readers::withdraw(group_ptr x, token tok, exit_mode exit,
+                         repeats_ptr repeats, on_end then) {
+  auto& own = *x->own;
   auto debt
-    = std::make_shared<lease_window>(*options_.clock, x->own->window->end());
-  auto conclude
-    = [=, this, reads = x->own->claim.reads](const caf::error& why) {
-        auto detail = detail_of(why);
-        if (reads)
-          options_.observer->on_event(
-            {.kind = event_kind::release,
-             .tok = tok,
-             .result = {code_of(why), also_of(why), detail},
-             .exit = exit});
-        releases_.remove(debt);
-        then(why);
-      };
-  auto patience = await(debt, tok.work_id(), repeats);
-  if (x->members == 1)
-    return withdraw(x, conclude, patience);
-  // The stake stays. The store is asked only whether it has lasted until now.
-  x->own->confirm([=, this](const caf::error& why) {
+    = std::make_shared<lease_window>(*options_.clock, own.window->end());
+  auto while_owed = await(debt, tok.work_id(), repeats);
+  fallible<> result;
+  // If the stake stays, the store is asked only whether it has lasted until
+  // now. The other readers may all go meanwhile.
+  if (x->members > 1) {
+    result = co_await own.confirm();
     report_if_lost(*x);
-    withdraw(
-      x, [=](const caf::error& last) { conclude(last ? last : why); },
-      patience);
-  });
+  }
+  auto is_last = --x->members == 0;
+  if (is_last) {
+    own.abandon(std::move(while_owed));
+    auto left = co_await own.leave();
+    if (!left)
+      result = std::move(left);
+  }
+  auto why = result.error_or(failure{});
+  if (own.claim.reads)
+    options_.observer->on_event({.kind = event_kind::release,
+                                 .tok = tok,
+                                 .result = {why.code, why.also, why.detail},
+                                 .exit = exit});
+  releases_.remove(debt);
+  then(result ? caf::error{} : to_error(why));
+  if (is_last)
+    on_free_(own.claim.name);
 }
 
-void readers::withdraw(const group_ptr& x, const stake::on_end& then,
-                       const record_calls::patience& repeats) {
-  if (--x->members > 0)
-    return then({});
-  x->own->abandon(repeats);
-  x->own->leave([this, name = x->own->claim.name, then](const caf::error& why) {
-    then(why);
-    on_free_(name);
-  });
+void readers::renew(const token& tok, const on_end& then) {
+  calls_.start(confirm(readers_.at(key_of(tok)), then));
 }
 
-void readers::renew(const token& tok, const stake::on_end& then) {
-  auto x = readers_.at(key_of(tok));
-  x->own->confirm([this, x, then](const caf::error& why) {
-    report_if_lost(*x);
-    then(why);
-  });
+task<> readers::confirm(group_ptr x, on_end then) {
+  auto result = co_await x->own->confirm();
+  report_if_lost(*x);
+  then(result ? caf::error{} : to_error(result.error()));
 }
 
 void readers::prune() {

@@ -18,11 +18,13 @@ namespace leasehold::internal {
 /// place has such a reader too, of which no observer hears.
 class readers {
 public:
-  using stake_ptr = std::shared_ptr<stake>;
+  /// Gets the answer to a call.
+  using on_end = std::function<void(const caf::error&)>;
 
   /// All references must outlive this object. `on_free` is called with the name
   /// of a lock that this process has left.
-  readers(lease_impl::base* self, pending_releases& releases, watches& monitors,
+  readers(lease_impl::base* self, record_calls& calls,
+          pending_releases& releases, watches& monitors,
           const renewal_impl& renewal, const lease_options& options,
           std::function<void(const std::string&)> on_free);
 
@@ -49,9 +51,9 @@ public:
   void stop(const token& tok);
 
   void release(const token& tok, exit_mode exit, const repeats_ptr& repeats,
-               const stake::on_end& then);
+               const on_end& then);
 
-  void renew(const token& tok, const stake::on_end& then);
+  void renew(const token& tok, const on_end& then);
 
   // -- events of the LEASE ----------------------------------------------------
 
@@ -101,16 +103,20 @@ private:
   /// Ends the renewals, and the HOLDs of all readers with `reason`.
   void close(group& x, const caf::error& reason);
 
+  task<> drop_lost_beacon(stake_ptr own);
+
   /// Takes a released reader out of its group. The last one leaves the lock.
-  void withdraw(const group_ptr& x, const stake::on_end& then,
-                const record_calls::patience& repeats);
+  task<> withdraw(group_ptr x, token tok, exit_mode exit, repeats_ptr repeats,
+                  on_end then);
+
+  task<> confirm(group_ptr x, on_end then);
 
   /// Adds a pending release, and returns what decides on its retries.
-  record_calls::patience await(const lease_window_ptr& debt,
-                               const std::string& name,
-                               const repeats_ptr& repeats);
+  consent await(const lease_window_ptr& debt, const std::string& name,
+                const repeats_ptr& repeats);
 
   lease_impl::base* self_;
+  record_calls& calls_;
   pending_releases& releases_;
   watches& watches_;
   const renewal_impl& renewal_;

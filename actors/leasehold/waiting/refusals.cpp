@@ -43,14 +43,14 @@ std::string describe_waiter(const std::string& name, const std::string& first) {
          + " waits for it";
 }
 
-caf::error refusal_by_line(const line_claim& claim, const line_view& seen) {
+failure refusal_by_line(const line_claim& claim, const line_view& seen) {
   if (claim.reads)
-    return fail(ec::lease_held, describe_waiter(claim.name, seen.first_holder));
-  return fail(ec::lease_held,
-              "semaphore " + printable(claim.name) + " has no free place"
-                + (seen.waiters == 0
-                     ? ""
-                     : ", and a queue of " + std::to_string(seen.waiters)));
+    return {.code = ec::lease_held,
+            .detail = describe_waiter(claim.name, seen.first_holder)};
+  auto text = "semaphore " + printable(claim.name) + " has no free place";
+  if (seen.waiters != 0)
+    text += ", and a queue of " + std::to_string(seen.waiters);
+  return {.code = ec::lease_held, .detail = std::move(text)};
 }
 
 caf::error timeout_of_claim(const line_claim& claim, duration timeout) {

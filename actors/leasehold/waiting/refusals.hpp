@@ -24,7 +24,7 @@ caf::error own_lock_refusal(const std::string& name);
 std::string describe_waiter(const std::string& name, const std::string& first);
 
 /// For a reader or a caller of a place, whose turn it is not.
-caf::error refusal_by_line(const line_claim& claim, const line_view& seen);
+failure refusal_by_line(const line_claim& claim, const line_view& seen);
 
 caf::error timeout_of_claim(const line_claim& claim, duration timeout);
 

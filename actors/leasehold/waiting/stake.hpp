@@ -6,15 +6,17 @@
 
 namespace leasehold::internal {
 
-/// The end of an attempt to get a share of a lock.
+/// The end of an attempt to become a reader.
 struct entry_verdict {
-  /// No error if the reader may work; `lease_held` if it has to wait.
-  caf::error why;
+  bool admits() const noexcept {
+    return why.code == ec::none;
+  }
+
+  /// No failure if the reader may work; `lease_held` if it has to wait.
+  failure why{};
   /// Readers are just opening or closing the lock, so the wait may be short.
   bool is_changing = false;
-  /// The holder and the token that are in the way, and the time that they have
-  /// left.
-  std::string holder_id{};
+  /// The token that is in the way, and the time that it has left.
   std::int64_t number = 0;
   duration left = max_duration;
   /// The store does not let this process renew that token.
@@ -29,38 +31,41 @@ struct entry_verdict {
 /// also holds a beacon, and the token is released only when no beacon is left.
 /// In any doubt the token is left to lapse. The holders of places are readers
 /// of their name in this sense, and a single place is one that nobody joins.
+///
+/// Whoever awaits one of its tasks must own the stake meanwhile.
 class stake : public std::enable_shared_from_this<stake> {
 public:
-  using on_verdict = std::function<void(const entry_verdict&)>;
-  using on_end = std::function<void(const caf::error&)>;
-
   /// `calls` must outlive all calls of this object.
   stake(record_calls& calls, line_claim wanted, lease_terms_ptr own_terms);
 
   /// Makes the one attempt of this object, after the list `before` of the
-  /// beacons. It does not join the token `barred`. An attempt that fails has
-  /// left again when `then` is called.
-  void enter(const backend::listing& before, std::int64_t barred,
-             on_verdict then);
+  /// beacons. It does not join the token `barred`. An attempt that fails leaves
+  /// again before it returns.
+  ///
+  /// With `outlasts_outages`, each step is repeated for a ttl, since a new
+  /// attempt would find the token of this one in its way.
+  task<entry_verdict> enter(const backend::listing& before, std::int64_t barred,
+                            bool outlasts_outages);
 
   /// Decides whether a further reader of this process may work.
-  void admit(on_verdict then);
+  task<entry_verdict> admit();
 
-  /// Renews the token and the beacon. Calls that overlap share a request.
-  void confirm(on_end then);
+  /// Renews the token and the beacon. Callers that come while a renewal is in
+  /// flight get the next one together.
+  awaited<fallible<>> confirm();
 
-  /// Deletes the beacon, and releases the token if it was the last. The error
-  /// is `fenced` if the token was gone already. `then` must not own this
-  /// object.
-  void leave(on_end then);
+  /// Deletes the beacon, and releases the token if that was the last. It fails
+  /// with `fenced` if the token was gone already.
+  task<fallible<>> leave();
 
-  /// Deletes the beacon alone, since the readers of a lost share may still
-  /// work.
-  void drop_beacon(const on_end& then);
+  /// Deletes only the beacon, since the readers of a lost stake may still work.
+  task<fallible<>> drop_beacon();
 
-  /// Says that nobody wants the share any more, so an attempt turns back. From
+  /// Says that nobody wants the stake any more, so an attempt turns back. From
   /// now on, `repeats` decides whether a call is repeated in an outage.
-  void abandon(record_calls::patience repeats);
+  void abandon(consent repeats) {
+    if_abandoned_ = std::move(repeats);
+  }
 
   /// The token of the lock's own record. Its holder has opened the lock.
   token lock;
@@ -69,79 +74,55 @@ public:
   /// Ends before the token or the beacon does.
   lease_window_ptr window;
   const lease_terms_ptr terms;
-  /// The caller waits out outages, so each step of entering is repeated for a
-  /// ttl. A new attempt would find the token of this one in its way.
-  bool outlasts_outages = false;
   const line_claim claim;
 
 private:
-  /// Binds a step to this object, and keeps the object alive until then.
-  template <class... Ts, class... Us>
-  auto next(void (stake::*step)(Ts...), Us... bound) {
-    return std::bind_front(step, shared_from_this(), std::move(bound)...);
+  bool is_abandoned() const noexcept {
+    return if_abandoned_ != nullptr;
   }
 
   /// Repeats a call for as long as an acquire in doubt would be repeated, or as
   /// `abandon` has said.
-  record_calls::patience patience();
+  patience usual_patience() const;
 
   backend::operation new_beacon(fleet::beacon_kind kind, duration ttl) const;
 
+  /// The window of the grant that is the first outcome of `got`.
+  lease_window_ptr window_of(const record_calls::answer& got) const;
+
   entry_verdict changing() const;
 
-  // -- the steps of entering, in order ----------------------------------------
+  /// Takes the token of the holder that has refused this process, unless it is
+  /// not one to join.
+  entry_verdict join(const backend::outcome& refusal,
+                     const backend::listing& before, std::int64_t barred);
 
-  void write_beacon(std::int64_t barred, const backend::listing& before,
-                    record_calls::outcomes& got, window_time sent);
+  /// The steps of `enter` once the token is known.
+  task<entry_verdict> secure(bool has_met_outage, patience how);
 
-  /// The window of a grant that was sent at that time.
-  lease_window_ptr window_of(const backend::outcome& got,
-                             window_time sent) const;
+  entry_verdict verdict_on_renewal(const fallible<>& renewed) const;
 
-  void look_for_closing(const backend::operation& op,
-                        record_calls::outcomes& got, window_time sent);
+  task<fallible<>> renew(patience how);
 
-  void renew_both(backend::listing& got);
+  /// Makes one renewal for all who wait in `confirm`.
+  static task<> renew_for_all(std::shared_ptr<stake> self);
 
-  void conclude_entry(const caf::error& why);
-
-  /// Leaves, and then reports the verdict.
-  void turn_back(entry_verdict why);
-
-  void send_confirmation(std::vector<on_end> callers);
-
-  // -- the steps of leaving, in order -----------------------------------------
-
-  void delete_beacon(record_calls::outcomes& found, window_time);
-
-  void look_for_readers(duration lock_left, const caf::error& why);
-
-  /// Deletes the beacons `also` in the same request.
-  void write_closing_beacon(duration lock_left,
-                            std::vector<backend::operation> also);
-
-  void look_again(const backend::operation& op, record_calls::outcomes& got,
-                  window_time);
-
-  void release_lock(std::int64_t closing_since_us, backend::listing& got);
-
-  void delete_closing_beacon(const caf::error& why);
-
-  void end(const caf::error& why);
+  /// The steps of `leave` for a process that may be the last. `ops` go into the
+  /// same request as its closing beacon.
+  task<fallible<>> close_lock(duration lock_left,
+                              std::vector<backend::operation> ops);
 
   record_calls& calls_;
   const std::string& name_ = claim.name;
-  record_calls::patience patience_;
-  on_verdict on_verdict_;
-  on_end on_left_;
+  consent if_abandoned_;
   bool is_opener_ = false;
-  bool has_met_outage_ = false;
-  /// Those who wait for the confirmation after the one in flight. That call
-  /// owns them, because they may own this object.
-  std::weak_ptr<std::vector<on_end>> unconfirmed_;
-  token closing_beacon_;
+  bool is_renewing_ = false;
+  /// Those who wait in `confirm` for the next renewal.
+  std::vector<std::function<void(const fallible<>&)>> unconfirmed_;
   /// The exit that the lock's record gets back; `none` deletes the record.
   exit_mode exit_ = exit_mode::none;
 };
+
+using stake_ptr = std::shared_ptr<stake>;
 
 } // namespace leasehold::internal

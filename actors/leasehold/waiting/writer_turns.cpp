@@ -119,25 +119,21 @@ bool writer_turns::has_changed_hands(const std::string& name,
               != number;
 }
 
-void writer_turns::join_behind_locks(const acquire_request& request) {
-  auto now = self_->clock().now();
-  if (now < next_check_)
-    return;
-  next_check_ = now + check_spacing;
+task<> writer_turns::join_behind_locks(acquire_request request) {
+  next_check_ = self_->clock().now() + check_spacing;
   checked_ = request.work_id;
-  auto then = [this, request](const backend::listing& got) {
-    auto is_run
-      = [](auto& x) { return x.details.reason != release_reason::unused; };
-    if (got.code != ec::none || std::ranges::any_of(got.rows, is_run)
-        || !refused_by_.contains(request.work_id))
-      return;
-    auto& x = wait_for(request);
-    x.holds_others_up = true;
-    x.join_at = self_->clock().now();
-    lines_.look(x.at);
-  };
-  calls_.list({.work_id = request.work_id, .with_details = true},
-              record_calls::never, then);
+  const backend::list_query query{.work_id = request.work_id,
+                                  .with_details = true};
+  auto got = co_await calls_.list(query);
+  auto is_run
+    = [](auto& x) { return x.details.reason != release_reason::unused; };
+  if (got.code != ec::none || std::ranges::any_of(got.rows, is_run)
+      || !refused_by_.contains(request.work_id))
+    co_return;
+  auto& x = wait_for(request);
+  x.holds_others_up = true;
+  x.join_at = self_->clock().now();
+  lines_.look(x.at);
 }
 
 writer_turns::line_status
@@ -152,8 +148,9 @@ writer_turns::on_refusal(const acquire_request& request,
   auto is_overtaken
     = !is_joint && !races && has_changed_hands(name, got.number);
   auto is_new = !waits_.contains(name);
-  if (is_overtaken && is_standby && is_new)
-    join_behind_locks(request);
+  if (is_overtaken && is_standby && is_new
+      && self_->clock().now() >= next_check_)
+    calls_.start(join_behind_locks(request));
   if (is_joint || races || (is_overtaken && !is_standby)) {
     auto& x = wait_for(request);
     auto now = self_->clock().now();

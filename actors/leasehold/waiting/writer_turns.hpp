@@ -85,7 +85,7 @@ private:
   bool has_changed_hands(const std::string& name, std::int64_t number);
 
   /// Lets a standby join if it is losing to locks, and not to runs of its unit.
-  void join_behind_locks(const acquire_request& request);
+  task<> join_behind_locks(acquire_request request);
 
   void on_list(const std::string& name, const backend::listing& got);
 
