@@ -221,7 +221,7 @@ struct note_request {
   token tok;
   run_note note;
 
-  /// Set by leasehold's own runs: see operation::standing.
+  /// The ledger, set by leasehold's own runs: see operation::standing.
   std::string standing;
 };
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/run_history.hpp"
 
+#include "leasehold/backend/history_text.hpp"
 #include "leasehold/backend/operator_grant.hpp"
-#include "leasehold/backend/run_lines.hpp"
 #include "leasehold/support/shared_holder.hpp"
 
 #include <algorithm>
@@ -11,9 +11,10 @@ namespace leasehold {
 
 namespace {
 
-using internal::run_line;
+using internal::stored_entry;
 
-run_ending ending_of(const run_line& x, const run_note& note, bool is_held) {
+run_ending ending_of(const stored_entry& x, const run_note& note,
+                     bool is_held) {
   if (note.ending == run_ending::quarantined
       || (note.ending == run_ending::scheduled && !note.is_removed))
     return note.ending;
@@ -40,7 +41,7 @@ run_ending ending_of(const run_line& x, const run_note& note, bool is_held) {
                                                         : run_ending::stopped;
 }
 
-run_record to_record(const run_line& x, bool is_held) {
+run_record to_record(const stored_entry& x, bool is_held) {
   run_record result;
   result.holder_id = x.holder_id;
   result.number = x.number;
@@ -96,7 +97,7 @@ std::vector<run_record> internal::entries_of(const backend::row& record,
   if (!record.history) {
     if (record.details.reason == release_reason::unused)
       return {};
-    return {to_record(internal::line_of(record), is_held)};
+    return {to_record(internal::stored_entry_of(record), is_held)};
   }
   std::vector<run_record> result;
   auto is_failure_next = false;
@@ -104,14 +105,14 @@ std::vector<run_record> internal::entries_of(const backend::row& record,
     auto text = rest.substr(0, rest.find('\n', 1));
     rest.remove_prefix(text.size());
     is_failure_next = is_failure_next || text == internal::failure_separator;
-    auto line = internal::parse_line(text);
-    if (!line
+    auto entry = internal::parse_entry(text);
+    if (!entry
         || (is_failure_next
-            && std::ranges::count(result, line->number, &run_record::number)
+            && std::ranges::count(result, entry->number, &run_record::number)
                  > 0))
       continue;
     result.push_back(
-      to_record(*line, is_held && line->number == record.number));
+      to_record(*entry, is_held && entry->number == record.number));
     result.back().is_detached = is_failure_next;
   }
   return result;

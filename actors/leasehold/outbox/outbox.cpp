@@ -96,10 +96,10 @@ void outbox::enqueue_operation(backend::operation op, on_outcome then) {
 }
 
 void outbox::annotate(const token& tok, const run_note& note, on_outcome then,
-                      std::string standing, duration ttl) {
+                      std::string ledger, duration ttl) {
   forget_note(tok);
   auto op
-    = backend::operation::annotate(tok, encode_note(note), std::move(standing));
+    = backend::operation::annotate(tok, encode_note(note), std::move(ledger));
   op.ttl = ttl;
   send_note(std::move(op), std::move(then));
 }

@@ -64,7 +64,7 @@ public:
   /// `then` gets the outcome of the first attempt. With a `ttl`, that attempt
   /// may also renew the lease; its outcome then has an expiry.
   void annotate(const token& tok, const run_note& note, on_outcome then = {},
-                std::string standing = {}, duration ttl = {});
+                std::string ledger = {}, duration ttl = {});
 
   /// Queues a note without a first attempt, for use while the store is known to
   /// be down.

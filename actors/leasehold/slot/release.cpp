@@ -101,7 +101,7 @@ void slot::release() {
   x.repeats = make_repeats();
   x.repeats->is_given_up = state_.stop == stop_mode::now;
   last_calls calls{x.held.tok, std::move(x.result->state), note(), x.repeats};
-  calls.standing = std::move(x.ledger);
+  calls.ledger = std::move(x.ledger);
   if (x.count_without_state)
     calls.note_without_state = x.count_without_state->note;
   x.answered = std::make_shared<run_facts>();

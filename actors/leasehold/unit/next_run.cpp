@@ -46,7 +46,7 @@ next_run plan_run(const run_rules& rules, const unit_facts& facts) {
   out.note.pool = rules.pool.name;
   out.note.late_after = rules.pool.late_after;
   // The store is to refuse the acquire if another run has succeeded since the
-  // record was read, or at all if none had.
+  // record was read.
   if (auto began = facts.success.began.value_or(store_time{});
       began < facts.now)
     out.rule.at_us = to_us(began + duration{1});

@@ -27,7 +27,7 @@ struct closer {
       ask(release_request{calls.tok, verdict.release, verdict.reason,
                           std::move(calls.note), calls.repeats,
                           is_success(verdict.release, verdict.reason)
-                            ? std::move(calls.standing)
+                            ? std::move(calls.ledger)
                             : "",
                           facts.clears_state});
     else

@@ -22,8 +22,8 @@ struct last_calls {
   repeats_ptr repeats;
   /// Replaces `note` if the state is not stored.
   std::optional<run_note> note_without_state = {};
-  /// The standing that is stored together with a success.
-  std::string standing = {};
+  /// The ledger that is stored together with a success.
+  std::string ledger = {};
 };
 
 /// The callback of close_run, which may run on any thread. The report has the

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/child_worker/transaction_time.hpp"
 
-#include "leasehold/backend/run_lines.hpp"
+#include "leasehold/backend/history_text.hpp"
 
 #include <charconv>
 #include <string_view>
@@ -16,10 +16,10 @@ std::optional<duration> transaction_age(const backend::listing& record,
   if (record.rows.empty())
     return std::nullopt;
   auto history = record.rows.front().history.value_or("");
-  auto line = internal::parse_line(internal::first_lines(history, 1));
-  if (!line || line->number != number || !line->note.starts_with(key))
+  auto entry = internal::parse_entry(internal::first_lines(history, 1));
+  if (!entry || entry->number != number || !entry->note.starts_with(key))
     return std::nullopt;
-  auto digits = std::string_view{line->note}.substr(key.size());
+  auto digits = std::string_view{entry->note}.substr(key.size());
   std::int64_t stored_us = 0;
   std::from_chars(digits.data(), digits.data() + digits.size(), stored_us);
   if (stored_us <= 0)

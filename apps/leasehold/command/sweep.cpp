@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/backend/run_lines.hpp"
+#include "leasehold/backend/history_text.hpp"
 #include "leasehold/command/command.hpp"
 #include "leasehold/support/format.hpp"
 #include "leasehold/text/records.hpp"

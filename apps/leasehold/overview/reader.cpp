@@ -3,7 +3,7 @@
 
 #include "leasehold/backend/calls.hpp"
 #include "leasehold/backend/catalogue.hpp"
-#include "leasehold/backend/run_lines.hpp"
+#include "leasehold/backend/history_text.hpp"
 #include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/overview/packed_runs.hpp"
 #include "leasehold/store/entities.hpp"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/backend/catalogue.hpp"
 
-#include "leasehold/backend/run_lines.hpp"
+#include "leasehold/backend/history_text.hpp"
 #include "leasehold/support/digest.hpp"
 #include "leasehold/support/shared_holder.hpp"
 #include "leasehold/support/text.hpp"
@@ -74,8 +74,8 @@ bool has_history_of_place(const backend::row& record) {
   for (std::string_view rest = *record.history; !rest.empty();) {
     auto text = rest.substr(0, rest.find('\n', 1));
     rest.remove_prefix(text.size());
-    if (auto line = internal::parse_line(text)) {
-      auto note = internal::decode_note(line->note);
+    if (auto entry = internal::parse_entry(text)) {
+      auto note = internal::decode_note(entry->note);
       if (!note.pool.empty())
         return false;
       has_runs = true;

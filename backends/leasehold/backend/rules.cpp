@@ -4,7 +4,7 @@
 #include "leasehold/backend/calls.hpp"
 #include "leasehold/backend/catalogue.hpp"
 #include "leasehold/backend/due.hpp"
-#include "leasehold/backend/run_lines.hpp"
+#include "leasehold/backend/history_text.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -45,19 +45,19 @@ row plain_row(const record& rec) {
   return result;
 }
 
-/// The history line for the record's own run. Returns nothing if the history
-/// already has that line, or the grant is unused.
-std::optional<internal::run_line> newest_run(const record& rec) {
+/// The history entry for the record's own run. Returns nothing if the history
+/// already has that entry, or the grant is unused.
+std::optional<internal::stored_entry> newest_run(const record& rec) {
   if (rec.is_recorded || rec.details.reason == release_reason::unused)
     return std::nullopt;
   auto shown = plain_row(rec);
   shown.details.reason = rec.details.reason;
-  auto result = internal::line_of(shown);
+  auto result = internal::stored_entry_of(shown);
   result.note = rec.note;
   return result;
 }
 
-void keep_run(record& rec, const internal::run_line& run,
+void keep_run(record& rec, const internal::stored_entry& run,
               std::uint32_t history_runs) {
   if (history_runs == 0)
     return;
@@ -75,8 +75,8 @@ void annotate(record& rec, const operation& op) {
     if (!op.standing.empty())
       rec.standing = op.standing;
   }
-  for (auto* lines : {&rec.past_runs, &rec.last_failed_run})
-    *lines = internal::mark_lost(*lines, op.number, op.note);
+  for (auto* entries : {&rec.past_runs, &rec.last_failed_run})
+    *entries = internal::with_loss(*entries, op.number, op.note);
 }
 
 outcome acquire(record& rec, std::int64_t& last_number, const operation& op,

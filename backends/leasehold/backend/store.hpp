@@ -155,8 +155,8 @@ struct operation {
 
   /// release: why the run ended, if not by itself. acquire: `unused` if the
   /// grant is no run, as for a lock. However that grant ends, it then gets no
-  /// line in the history, and the next holder finds what this one found, unless
-  /// its release gives another reason.
+  /// entry in the history, and the next holder finds what this one found,
+  /// unless its release gives another reason.
   release_reason reason = release_reason::none;
 
   /// acquire: where the holder can be reached while this grant lasts. Empty, or
@@ -183,8 +183,9 @@ struct operation {
   bool clears_state = false;
 
   /// release, annotate: unless it is empty, this printable text replaces the
-  /// record's standing in the same step, if the token is current. No store
-  /// reads it. It says which due times are done, and which the state is for.
+  /// record's ledger in the same step, if the token is current. No store reads
+  /// it. It says which due times are done, and which the state is for. Despite
+  /// its name, it is no `unit_standing`.
   std::string standing = {};
 
   static operation acquire(std::string work_id, std::string holder_id,
@@ -353,7 +354,7 @@ struct row {
   /// If the query asked for it and the store keeps one. `runs_of` reads it.
   std::optional<std::string> history = {};
 
-  /// Comes with the history: see `operation::standing`.
+  /// The ledger, which comes with the history: see `operation::standing`.
   std::string standing = {};
 
   friend bool operator==(const row&, const row&) = default;

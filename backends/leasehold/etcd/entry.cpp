@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/etcd/entry.hpp"
 
-#include "leasehold/backend/run_lines.hpp"
+#include "leasehold/backend/history_text.hpp"
 #include "leasehold/etcd/errors.hpp"
 #include "leasehold/input/text_file.hpp"
 #include "leasehold/support/text.hpp"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/postgres/postgres_store.hpp"
 
-#include "leasehold/backend/run_lines.hpp"
+#include "leasehold/backend/history_text.hpp"
 #include "leasehold/postgres/postgres_pinned_store.hpp"
 #include "leasehold/postgres/postgres_sequence.hpp"
 #include "leasehold/sql/batch_store.hpp"
@@ -588,7 +588,7 @@ private:
     for (auto more = !row.is_null("work_id"); more; more = row.next()) {
       auto& listed = result.rows.emplace_back(read_row(row, query));
       if (listed.history && !row.is_null("line_note")) {
-        auto newest = line_of(listed);
+        auto newest = stored_entry_of(listed);
         newest.note = row.bytes("line_note");
         newest.reason = row.bytes("reason");
         listed.history = to_text(newest).append(*listed.history);

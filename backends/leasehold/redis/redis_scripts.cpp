@@ -46,7 +46,7 @@ local function details(key, updated, exit, owner)
   return d
 end
 
--- As internal/run_lines.hpp has them: the line of the run that a record shows,
+-- As history_text.hpp has them: the entry of the run that a record shows,
 -- or '' if it needs none; the past runs; and the last failure. A fence gives
 -- its note as `why`.
 local function history(key, expires, updated, exit, owner, d, why)

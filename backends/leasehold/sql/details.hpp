@@ -2,7 +2,7 @@
 //
 // The columns that later formats add to the lease table. Version 2 adds the
 // "details", such as the reason for a release (ADR 37), version 3 the history
-// of runs (ADR 42), and version 4 the standing.
+// of runs (ADR 42), and version 4 the ledger, in the column `standing`.
 #pragma once
 
 #include "leasehold/backend/due.hpp"

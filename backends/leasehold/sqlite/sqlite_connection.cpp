@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/sqlite/sqlite_connection.hpp"
 
-#include "leasehold/backend/run_lines.hpp"
+#include "leasehold/backend/history_text.hpp"
 #include "leasehold/sql/sqlite_file.hpp"
 #include "leasehold/sql/sqlite_mount.hpp"
 

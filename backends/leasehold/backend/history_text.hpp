@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A history as text (ADR 42). Each run is a newline and nine fields with tabs
+// A history as text (ADR 42). Each entry is a newline and nine fields with tabs
 // between them, newest first:
 //
 //     TOKEN EXIT NOTE REASON BEGAN UPDATED EXPIRES BYTES HOLDER
@@ -27,7 +27,8 @@ inline constexpr std::string_view broken_exit = "broken";
 /// failure.
 inline constexpr std::string_view failure_separator = "\n-";
 
-struct run_line {
+/// An entry of a history, with its fields as they are stored.
+struct stored_entry {
   std::int64_t number = 0;
   std::string exit = {};
   std::string note = {};
@@ -39,22 +40,22 @@ struct run_line {
   std::string holder_id = {};
 };
 
-/// The history line for the current run of a row that was listed with its
+/// The history entry for the current run of a row that was listed with its
 /// details.
-run_line line_of(const backend::row& record);
+stored_entry stored_entry_of(const backend::row& record);
 
-std::string to_text(const run_line& x);
+std::string to_text(const stored_entry& x);
 
-/// Returns nothing unless `text` is one whole line.
-std::optional<run_line> parse_line(std::string_view text);
+/// Returns nothing unless `text` is one whole entry.
+std::optional<stored_entry> parse_entry(std::string_view text);
 
 /// The first `count` lines of a history, in which each line begins with a
 /// newline.
 std::string_view first_lines(std::string_view lines, std::size_t count);
 
 /// Changes the exit of the run with token `number` from "expired" to "lost",
-/// and adds `note` to its line.
-std::string mark_lost(std::string_view lines, std::int64_t number,
+/// and adds `note` to its entry.
+std::string with_loss(std::string_view lines, std::int64_t number,
                       std::string_view note);
 
 } // namespace leasehold::internal

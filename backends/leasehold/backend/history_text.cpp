@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/backend/run_lines.hpp"
+#include "leasehold/backend/history_text.hpp"
 
 #include "leasehold/support/text.hpp"
 
@@ -44,7 +44,7 @@ std::string holder_in_line(std::string_view text) {
 
 } // namespace
 
-run_line line_of(const backend::row& record) {
+stored_entry stored_entry_of(const backend::row& record) {
   auto is_released = record.exit != exit_mode::none;
   auto reason = record.details.reason;
   return {record.number,
@@ -58,7 +58,7 @@ run_line line_of(const backend::row& record) {
           record.holder_id};
 }
 
-std::string to_text(const run_line& x) {
+std::string to_text(const stored_entry& x) {
   std::string result;
   result.reserve(96 + x.note.size() + x.holder_id.size());
   auto add_text
@@ -89,7 +89,7 @@ std::string to_text(const run_line& x) {
   return result;
 }
 
-std::optional<run_line> parse_line(std::string_view text) {
+std::optional<stored_entry> parse_entry(std::string_view text) {
   if (!text.starts_with('\n'))
     return std::nullopt;
   text.remove_prefix(1);
@@ -101,15 +101,15 @@ std::optional<run_line> parse_line(std::string_view text) {
     field = text.substr(0, end);
     text.remove_prefix(end + 1);
   }
-  return run_line{number_in_line<std::int64_t>(fields[0]),
-                  std::string{fields[1]},
-                  std::string{fields[2]},
-                  std::string{fields[3]},
-                  time_in_line(fields[4]),
-                  time_in_line(fields[5]),
-                  time_in_line(fields[6]),
-                  number_in_line<std::uint64_t>(fields[7]),
-                  holder_in_line(text)};
+  return stored_entry{number_in_line<std::int64_t>(fields[0]),
+                      std::string{fields[1]},
+                      std::string{fields[2]},
+                      std::string{fields[3]},
+                      time_in_line(fields[4]),
+                      time_in_line(fields[5]),
+                      time_in_line(fields[6]),
+                      number_in_line<std::uint64_t>(fields[7]),
+                      holder_in_line(text)};
 }
 
 std::string_view first_lines(std::string_view lines, std::size_t count) {
@@ -119,7 +119,7 @@ std::string_view first_lines(std::string_view lines, std::size_t count) {
   return lines.substr(0, end);
 }
 
-std::string mark_lost(std::string_view lines, std::int64_t number,
+std::string with_loss(std::string_view lines, std::int64_t number,
                       std::string_view note) {
   auto start = '\n' + std::to_string(number) + '\t';
   return replace_all(
