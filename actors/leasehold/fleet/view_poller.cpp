@@ -40,11 +40,13 @@ void view_poller::check(std::function<void()> then) {
   tick();
 }
 
-veto view_poller::verdict(std::string_view work_id,
-                          std::string_view holder_id) const {
+internal::fallible<> view_poller::verdict(std::string_view work_id,
+                                          std::string_view holder_id) const {
   if (!failure_.ok())
-    return {ec::unavailable, failure_.detail};
-  return veto_of(obstacle(seen(), work_id, holder_id), work_id);
+    return internal::fail_with(ec::unavailable, failure_.detail);
+  if (const auto* cause = obstacle(seen(), work_id, holder_id))
+    return std::unexpected{veto_of(*cause, work_id)};
+  return {};
 }
 
 void view_poller::tick() {

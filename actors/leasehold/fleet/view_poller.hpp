@@ -58,7 +58,8 @@ public:
 
   /// Whether `holder_id` may start the unit, according to the operators'
   /// requests in the last read. It may not if that read has failed.
-  veto verdict(std::string_view work_id, std::string_view holder_id) const;
+  internal::fallible<> verdict(std::string_view work_id,
+                               std::string_view holder_id) const;
 
   /// Why the last read has failed; ok if it has not.
   const backend::failure& failure() const noexcept {

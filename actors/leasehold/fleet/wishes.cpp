@@ -92,14 +92,12 @@ bool is_invited(const view& all, std::string_view work_id,
               || has_drained_pool(all, holder_id));
 }
 
-veto veto_of(const wish* cause, std::string_view work_id) {
-  if (cause == nullptr)
-    return {};
-  return {cause->kind == wish_kind::pause ? ec::paused : ec::handover,
-          internal::printable(cause->kind == wish_kind::drain
-                                ? std::string_view{cause->subject}
-                                : work_id)
-            + " is " + describe(*cause)};
+internal::failure veto_of(const wish& cause, std::string_view work_id) {
+  auto subject = cause.kind == wish_kind::drain
+                   ? std::string_view{cause.subject}
+                   : work_id;
+  return {.code = cause.kind == wish_kind::pause ? ec::paused : ec::handover,
+          .detail = internal::printable(subject) + " is " + describe(cause)};
 }
 
 } // namespace leasehold::fleet

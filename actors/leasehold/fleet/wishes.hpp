@@ -5,6 +5,7 @@
 // new work away from a holder.
 #pragma once
 
+#include "leasehold/failure.hpp"
 #include "leasehold/fleet/view.hpp"
 
 #include <string>
@@ -39,14 +40,7 @@ bool is_evacuated(const view& all, std::string_view work_id);
 bool is_invited(const view& all, std::string_view work_id,
                 std::string_view holder_id);
 
-/// Why work must not start or go on. With the code `none`, it may.
-struct veto {
-  ec code = ec::none;
-  std::string detail{};
-};
-
-/// Turns the operator's request `cause` into an error code and a message. The
-/// code is `none` if `cause` is null.
-veto veto_of(const wish* cause, std::string_view work_id);
+/// Why work must not start or go on, given the operator's request `cause`.
+internal::failure veto_of(const wish& cause, std::string_view work_id);
 
 } // namespace leasehold::fleet

@@ -118,7 +118,7 @@ private:
       if (got.code == ec::none)
         promise.deliver(convert(got));
       else
-        promise.deliver(fail(got.code, got.detail, got.also));
+        promise.deliver(internal::to_error(internal::to_failure(got)));
     });
     return promise;
   }

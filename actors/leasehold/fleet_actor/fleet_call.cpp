@@ -72,7 +72,7 @@ private:
         if (got.ok())
           to->deliver(std::move(*got));
         else
-          to->deliver(fail(got.why().code, got.why().detail, got.why().also));
+          to->deliver(internal::to_error(got.why()));
         quit();
       };
     });

@@ -20,11 +20,12 @@ namespace leasehold::fleet {
 
 using namespace std::chrono_literals;
 
-void session::raise(ec code, ec also, const std::string& detail) const {
-  auto text = detail.empty() ? std::string{explain(code)} : detail;
+void session::raise(internal::failure why) const {
+  if (why.detail.empty())
+    why.detail = explain(why.code);
   if (!warning_.empty())
-    text.append("; ").append(warning_);
-  throw blocking::failure{code, also, std::move(text)};
+    why.detail.append("; ").append(warning_);
+  throw blocking::failure{std::move(why)};
 }
 
 bool session::is_still_in_force(const wish& x) {

@@ -122,12 +122,12 @@ public:
   template <class Answer>
   Answer or_throw(Answer got) const {
     if (got.code != ec::none)
-      raise(got.code, got.also, got.detail);
+      raise(internal::to_failure(got));
     return got;
   }
 
 private:
-  [[noreturn]] void raise(ec code, ec also, const std::string& detail) const;
+  [[noreturn]] void raise(internal::failure why) const;
 
   void sleep(duration time);
 

@@ -119,7 +119,8 @@ private:
       transfer call{.number = record.number - (is_running ? 1 : 0)};
       if (x.awaits_start() && !request_.due.empty()) {
         auto why = name_time(request_, all, judge.member_for(id, found), id,
-                             record, call);
+                             record, call)
+                     .error_or(internal::failure{});
         x.report = {id, why.code, std::move(why.detail)};
       }
       if (x.awaits_start())

@@ -56,7 +56,7 @@ caf::expected<lease_plan> default_plan(const caf::actor_system& sys,
 spawned<backend_actor> spawn_prepared(caf::actor_system& sys,
                                       const prepared_store& store) {
   if (!store.why.ok())
-    return fail(store.why.code, store.why.detail, store.why.also);
+    return internal::to_error(internal::to_failure(store.why));
   return store.sessions == 1 ? spawn_backend(sys, store.open())
                              : spawn_backends(sys, store.open, store.sessions);
 }

@@ -172,7 +172,7 @@ std::vector<orders::any> agent::take_orders() {
   for (auto index : found.allowed)
     review(permits_.units[index]);
   for (auto& x : found.checked)
-    if (x.why.code != ec::none)
+    if (!x.verdict)
       answer_grant(std::move(x));
     else
       view_poller_.check(
@@ -256,7 +256,7 @@ void agent::review(unit& x) {
     auto notice = handover_poll + (store_notifies_ ? 0s : how_.pool.poll);
     if (auto* cause = interruption(all, *x.id, x.number,
                                    view_poller_.store_now() - notice.count()))
-      interrupt(x, veto_of(cause, *x.id));
+      interrupt(x, veto_of(*cause, *x.id));
   }
 }
 
@@ -289,15 +289,15 @@ bool agent::is_named_successor(const unit& x) const {
 
 void agent::answer_grant(orders::answer what) {
   auto& x = permits_.units[what.index];
-  auto& why = what.why;
+  auto& verdict = what.verdict;
   if (x.state.phase != unit_phase::checking || x.number != what.start.number)
     return;
   x.pinned = x.pinned || is_named_successor(x);
-  if (why.code == ec::none)
-    why = plan_.drained && !x.state.urgent
-            ? veto{ec::handover}
-            : view_poller_.verdict(*x.id, how_.holder_id);
-  if (why.code == ec::none)
+  if (verdict)
+    verdict = plan_.drained && !x.state.urgent
+                ? internal::fail_with(ec::handover, {})
+                : view_poller_.verdict(*x.id, how_.holder_id);
+  if (verdict)
     planner_.on_start(x);
   what.start.list = removals_.list();
   orders_.emplace_back(std::move(what));
@@ -335,7 +335,7 @@ void agent::may_be_free(unit& x) {
     admit(x);
 }
 
-void agent::interrupt(unit& x, veto why) {
+void agent::interrupt(unit& x, internal::failure why) {
   if (permits_.step(x, unit_events::interrupt{why.code})
       == internal::unit_effect::none)
     return;
@@ -606,9 +606,9 @@ void agent::give_surplus() {
   for (auto* x : movable) {
     x->given_in = plan_.epoch;
     gave_us_ = view_poller_.seen().now_us;
-    interrupt(
-      *x, {ec::handover, internal::printable(*x->id)
-                           + " is being handed over to even out the shares"});
+    interrupt(*x, {.code = ec::handover,
+                   .detail = internal::printable(*x->id)
+                             + " is being handed over to even out the shares"});
   }
 }
 

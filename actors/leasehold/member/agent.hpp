@@ -154,7 +154,7 @@ private:
 
   void may_be_free(unit& x);
 
-  void interrupt(unit& x, veto why);
+  void interrupt(unit& x, internal::failure why);
 
   void warn(const std::string& part, ec code, const std::string& detail);
 

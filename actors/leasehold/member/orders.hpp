@@ -16,10 +16,10 @@ struct recall {
 };
 
 /// Answers a SLOT that has got its lease and asks whether to start the work.
-/// The work starts, unless `why` has an error code.
+/// The work starts, unless `verdict` is a failure.
 struct answer {
   std::uint32_t index = 0;
-  veto why;
+  internal::fallible<> verdict;
   internal::slot_start start;
 };
 

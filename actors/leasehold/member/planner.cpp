@@ -76,7 +76,9 @@ void planner::check(const unit& x, const internal::slot_asks& grant) {
     auto* own = permits_.find(id);
     if (own == nullptr || is_outage(got.code))
       return found_.checked.push_back(
-        {grant.index, {ec::unavailable, got.detail}, {grant.number}});
+        {grant.index,
+         internal::fail_with(ec::unavailable, got.detail),
+         {grant.number}});
     auto facts = facts_of(*own, record, &grant);
     auto plan = internal::plan_run(rules(), facts);
     internal::slot_start start{
@@ -85,10 +87,11 @@ void planner::check(const unit& x, const internal::slot_asks& grant) {
         std::move(plan.note),
         std::make_shared<internal::unit_past>(std::move(facts.past)), facts.now,
         plan.discards_state)};
+    internal::fallible<> verdict;
+    if (plan.act != internal::next_run::action::run)
+      verdict = internal::fail_with(ec::handover, {});
     found_.checked.push_back(
-      {grant.index,
-       {plan.act == internal::next_run::action::run ? ec::none : ec::handover},
-       std::move(start)});
+      {grant.index, std::move(verdict), std::move(start)});
   });
   read_next();
 }

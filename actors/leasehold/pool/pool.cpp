@@ -412,7 +412,7 @@ void pool::obey(const fleet::orders::recall& x) {
 }
 
 void pool::obey(fleet::orders::answer& x) {
-  answer_grant(slots_[x.index].actor, std::move(x.start), std::move(x.why));
+  answer_grant(slots_[x.index].actor, std::move(x.start), x.verdict);
 }
 
 void pool::obey(fleet::orders::interrupt& x) {

@@ -351,9 +351,10 @@ private:
       auto& why = poller_->failure();
       return on_report(x, failed_run(why.code, why.detail, why.also));
     }
-    auto veto = fleet::veto_of(obstacle_to(x), x.work_id);
-    if (veto.code == ec::none)
+    const auto* cause = obstacle_to(x);
+    if (cause == nullptr)
       return attempt(x, time_left(x));
+    auto veto = fleet::veto_of(*cause, x.work_id);
     auto refusal
       = failed_run(veto.code == ec::paused ? ec::paused : ec::lease_held,
                    std::move(veto.detail));
@@ -517,22 +518,21 @@ private:
     if (plan)
       admit(x, {grant.number, std::make_shared<planned_run>(std::move(*plan))});
     else
-      answer_grant(x.actor, {grant.number},
-                   {plan.error().code, plan.error().detail});
+      answer_grant(x.actor, {grant.number}, std::unexpected{plan.error()});
   }
 
   void admit(call& whom, const slot_start& start) {
     read_wishes(whom, call_stage::admitting, [this, start](call& x) {
       enter(x, call_stage::attempting);
       x.number = start.number;
-      auto veto = poller_->verdict(x.work_id, holder_id_);
+      auto verdict = poller_->verdict(x.work_id, holder_id_);
       // Unlike an outage, a refusal to list the pauses ends the call.
       if (auto why = poller_->failure().code;
           !is_outage(why) && why != ec::none)
-        veto.code = why;
-      if (veto.code == ec::none && start.plan)
+        verdict = fail_with(why, poller_->failure().detail);
+      if (verdict && start.plan)
         warn_of_discard(x, *start.plan);
-      answer_grant(x.actor, start, std::move(veto));
+      answer_grant(x.actor, start, verdict);
     });
   }
 
@@ -565,7 +565,7 @@ private:
                                 poller_->store_now() - poll_interval.count());
     if (cause == nullptr)
       return;
-    auto veto = fleet::veto_of(cause, work_id);
+    auto veto = fleet::veto_of(*cause, work_id);
     if (x.number == 0)
       post(this, slot_recall{veto.code, veto.detail}).send(x.actor);
     else

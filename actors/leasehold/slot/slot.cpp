@@ -63,14 +63,15 @@ std::shared_ptr<const slot_options> with_defaults(slot_options options) {
   return std::make_shared<slot_options>(std::move(options));
 }
 
-void answer_grant(const slot_impl& whom, slot_start start, fleet::veto why) {
+void answer_grant(const slot_impl& whom, slot_start start,
+                  const fallible<>& verdict) {
   // Send anonymously: if an observer throws in the SLOT, CAF 1.1 would end the
   // sender too.
-  if (why.code == ec::none)
+  if (verdict)
     post_anon(whom, std::move(start));
   else
-    post_anon(whom,
-              slot_give_back{start.number, why.code, std::move(why.detail)});
+    post_anon(whom, slot_give_back{start.number, verdict.error().code,
+                                   verdict.error().detail});
 }
 
 slot::slot(caf::actor_config& cfg, std::string work_id, std::uint32_t index,

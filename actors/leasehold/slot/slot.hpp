@@ -81,7 +81,8 @@ using slot_keeper
 using slot_admission = actor_with<caf::result<void>(slot_asks)>;
 
 /// Answers slot_asks.
-void answer_grant(const slot_impl& whom, slot_start start, fleet::veto why);
+void answer_grant(const slot_impl& whom, slot_start start,
+                  const fallible<>& verdict);
 
 /// Added to the grace period, so that a worker that stops on time is not
 /// killed.

@@ -61,7 +61,7 @@ public:
     auto store = source_.open();
     auto wishes = fleet::to_view(store->list(fleet::view_query()));
     if (const auto* pause = fleet::pause_of(wishes, settings_.work_id))
-      fail(exit_code::paused, fleet::veto_of(pause, settings_.work_id).detail);
+      fail(exit_code::paused, fleet::veto_of(*pause, settings_.work_id).detail);
     const auto* period = settings_.spec.named_time();
     remove_done(untried_, period != nullptr ? internal::to_us(period->due) : 0,
                 *store);
