@@ -17,6 +17,7 @@ leasehold_add_test(actors
     renewal_test.cpp
     retry_test.cpp
     run_end_test.cpp
+    run_spec_test.cpp
     runner_test.cpp
     shared_token_test.cpp
     unit_state_test.cpp
