@@ -13,7 +13,7 @@ using namespace leasehold::internal;
 using namespace std::chrono_literals;
 using namespace std::string_literals;
 using choice = old_state_rule::choice;
-using patience = wait_rule::patience;
+using extent = wait_rule::extent;
 
 constexpr store_time midnight{std::chrono::sys_days{2027y / 3 / 1}};
 constexpr auto noon = midnight + 12h;
@@ -47,7 +47,7 @@ BOOST_AUTO_TEST_CASE(every_keeps_its_expression_and_names_the_present_period) {
   BOOST_TEST((period.present.due == midnight + 2h));
   BOOST_TEST((spec.limits.late_after == 26h + 24min));
   BOOST_TEST(spec.state.is_afresh());
-  BOOST_TEST((spec.wait.waits == patience::for_holder));
+  BOOST_TEST((spec.wait.waits == extent::for_holder));
 }
 
 BOOST_AUTO_TEST_CASE(a_given_option_beats_an_implied_one) {
@@ -57,7 +57,7 @@ BOOST_AUTO_TEST_CASE(a_given_option_beats_an_implied_one) {
   BOOST_TEST(!spec.wait.waits_at_all());
   BOOST_TEST((spec.limits.late_after == 1h));
   BOOST_TEST((spec_of({.once = true, .wait = true}).wait.waits
-              == patience::for_holder_and_pause));
+              == extent::for_holder_and_pause));
 }
 
 BOOST_AUTO_TEST_CASE(due_works_together_with_at_most_every) {

@@ -384,7 +384,7 @@ private:
       wait.poll = policy_.slowest_poll;
     wait.timeout = timeout;
     if (is_probe(x)) {
-      wait.waits = wait_rule::patience::none;
+      wait.waits = wait_rule::extent::none;
       // Only a reader or a place may have to wait even in a probe.
       if (!spec->is<held_as::reader>() && !spec->is<held_as::place>())
         wait.timeout = duration::zero();
@@ -458,7 +458,7 @@ private:
     if (refusal.code == ec::paused && x.awaits_holder)
       return true;
     if (refusal.code == ec::paused
-        && x.spec.wait.waits != wait_rule::patience::for_holder_and_pause)
+        && x.spec.wait.waits != wait_rule::extent::for_holder_and_pause)
       return false;
     x.awaits_holder = refusal.code == ec::lease_held;
     if (policy_.on_wait)

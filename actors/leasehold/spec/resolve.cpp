@@ -179,8 +179,8 @@ old_state_rule::choice state_choice_of(const run_request& x,
   return x.pool && !spec.is_job() ? resume : open;
 }
 
-wait_rule::patience patience_of(const run_request& x, const run_spec& spec) {
-  using enum wait_rule::patience;
+wait_rule::extent extent_of(const run_request& x, const run_spec& spec) {
+  using enum wait_rule::extent;
   if (x.wait == true)
     return x.waits_for_resume ? for_holder_and_pause : for_holder;
   // The present holder may fail. A pause, though, would pile up cron jobs.
@@ -202,7 +202,7 @@ fallible<run_spec> resolve(const run_request& request, store_time now) {
   if (auto timed = set_cadence(spec, request, now); !timed)
     return std::unexpected{std::move(timed.error())};
   spec.state = {state_choice_of(request, spec), request.discard};
-  spec.wait = {patience_of(request, spec), request.poll, request.timeout,
+  spec.wait = {extent_of(request, spec), request.poll, request.timeout,
                request.nested};
   spec.is_in_pool = request.pool.has_value();
   if (request.pool)

@@ -133,9 +133,9 @@ struct old_state_rule {
 
 /// What a single run waits for. A pool has its own ways to wait.
 struct wait_rule {
-  enum class patience : std::uint8_t { none, for_holder, for_holder_and_pause };
+  enum class extent : std::uint8_t { none, for_holder, for_holder_and_pause };
 
-  patience waits = patience::none;
+  extent waits = extent::none;
   /// These two are as in acquire_request.
   duration poll{0};
   duration timeout{0};
@@ -143,7 +143,7 @@ struct wait_rule {
   bool is_nested = false;
 
   bool waits_at_all() const {
-    return waits != patience::none;
+    return waits != extent::none;
   }
 };
 
