@@ -112,16 +112,16 @@
   X(named_night_runs_twice, "a pool repeats a night that was done by hand")    \
   X(restart_removes_others, "a member removes the units of its neighbour")     \
   X(loop_ignores_the_line, "a process that takes a lease in a loop keeps it")  \
-  X(closing_mark_is_ignored, "a reader enters while another one releases")     \
+  X(closing_beacon_is_ignored, "a reader enters while another one releases")   \
   X(enters_on_a_stale_list, "a list counts that lacks the reader's beacon")    \
   X(closes_on_a_stale_list, "a list counts that lacks the closing beacon")     \
   X(list_has_the_time, "beacons lapse by the clock of a replica")              \
   X(closer_looks_once, "the last reader does not look again")                  \
   X(closing_ends_in_doubt, "a closing beacon goes while its release may come") \
   X(entry_is_not_confirmed, "a reader enters without a renewal")               \
-  X(joins_without_a_mark, "a reader joins the token of a break")               \
-  X(undoes_after_its_mark, "an opener that turns back releases at once")       \
-  X(mark_is_not_renewed, "a reader renews only the lock")                      \
+  X(joins_without_a_beacon, "a reader joins the token of a break")             \
+  X(undoes_after_its_beacon, "an opener that turns back releases at once")     \
+  X(beacon_is_not_renewed, "a reader renews only the lock")                    \
   X(readers_do_not_yield, "readers ignore a writer that waits")
 
 namespace leasehold::proof {
@@ -161,7 +161,7 @@ inline constexpr bug first_check_bug = bug::lost_looks_removed;
 inline constexpr bug first_waits_bug = bug::loop_ignores_the_line;
 
 /// This and all later ones show in the scene "shares".
-inline constexpr bug first_shares_bug = bug::closing_mark_is_ignored;
+inline constexpr bug first_shares_bug = bug::closing_beacon_is_ignored;
 
 /// The one that is planted in this run.
 inline bug planted = bug::none;

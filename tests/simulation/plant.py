@@ -123,10 +123,10 @@ BUGS = {
         ".reason = request.reason,",
         ".reason = BUG ? release_reason::none : request.reason,"),
     "due_time_is_overslept": (
-        "actors/leasehold/unit/next_run.cpp",
-        "    return !is_forced()",
-        "    if (BUG) until_us += next_us_ - due_us_;"
-        "    return !is_forced()"),
+        "actors/leasehold/unit/plan_schedule.cpp",
+        "std::min(owed(), next_) + known_.offset",
+        "std::min(owed(), next_) + known_.offset + (BUG ? next_ - due_ :"
+        " duration{0})"),
     "crash_empties_the_entity": (
         "actors/leasehold/entities/activation.cpp",
         "problem_.reset();",
@@ -182,45 +182,46 @@ BUGS = {
         "cursor_.clear();",
         "if (!BUG) cursor_.clear();"),
     "backoff_is_local": (
-        "actors/leasehold/unit/next_run.cpp",
-        "if (!last || facts_.past",
-        "if (!last || (BUG && last->holder_id != rules_.holder_id)"
-        " || facts_.past"),
+        "actors/leasehold/unit/plan_failures.cpp",
+        "if (!last || !facts.past.failed",
+        "if (!last || (BUG && last->holder_id != rules.holder_id) ||"
+        " !facts.past.failed"),
     "crash_is_no_attempt": (
         "actors/leasehold/unit/counting.cpp",
-        "add_to(x.attempts,",
-        "if (!BUG || run.ending != run_ending::crashed) add_to(x.attempts,"),
+        "add_to(counts.attempts,",
+        "if (!BUG || run.ending != run_ending::crashed)"
+        " add_to(counts.attempts,"),
     "night_inherits_a_state": (
         "actors/leasehold/unit/old_state.cpp",
-        "return from.due_us == x.due_us ",
-        "return BUG || from.due_us == x.due_us "),
+        "if (from.due == x.due)",
+        "if (BUG || from.due == x.due)"),
     "loss_stays_a_crash": (
         "actors/leasehold/unit/past.cpp",
-        "if (uncount_crash(",
-        "if (!BUG && uncount_crash("),
+        "if (!uncount_crash(",
+        "if (BUG || !uncount_crash("),
     "broken_member_gives_up": (
-        "actors/leasehold/unit/next_run.cpp",
-        "if (!facts_.has_other_member",
-        "if (BUG || !facts_.has_other_member"),
+        "actors/leasehold/unit/plan_failures.cpp",
+        "if (!facts.has_other_member || !is_last",
+        "if (BUG || !facts.has_other_member || !is_last"),
     "skips_are_silent": (
-        "actors/leasehold/unit/next_run.cpp",
+        "actors/leasehold/unit/plan_schedule.cpp",
         "++note.skipped;",
         "if (BUG) { break; } ++note.skipped;"),
     "skip_keeps_attempts": (
-        "actors/leasehold/unit/next_run.cpp",
-        "set_owed_time(x_, first_open(times, next_us_));",
-        "if (BUG) x_.owed_us = first_open(times, next_us_);"
-        " set_owed_time(x_, first_open(times, next_us_));"),
+        "actors/leasehold/unit/plan_schedule.cpp",
+        "set_owed_time(x_, open_from(next_));",
+        "if (BUG) { known_.owed = open_from(next_); } set_owed_time(x_,"
+        " open_from(next_));"),
     "wrong_clock_is_final": (
-        "actors/leasehold/unit/next_run.cpp",
-        "open_us < x_.owed_us",
-        "!BUG && open_us < x_.owed_us"),
+        "actors/leasehold/unit/plan_schedule.cpp",
+        "open < owed()",
+        "!BUG && open < owed()"),
     "clock_repeats_a_night": (
-        "actors/leasehold/unit/next_run.cpp",
-        "if (first <= time_us",
-        "if (!BUG && first <= time_us"),
+        "actors/leasehold/unit/done.cpp",
+        "if (first <= time",
+        "if (!BUG && first <= time"),
     "queue_is_jumped": (
-        "actors/leasehold/fleet/line_records.cpp",
+        "actors/leasehold/waiting/whose_turn.cpp",
         "if (result.turns.empty())",
         "if (BUG) { rank = 0; } if (result.turns.empty())"),
     "place_is_freed_early": (
@@ -230,13 +231,13 @@ BUGS = {
         " post_anon(options_->lease, place_->take_release());"
         " place_.reset(); } if (place_) {"),
     "release_gives_up": (
-        "actors/leasehold/lease/repeater.cpp",
+        "actors/leasehold/outbox/repeater.cpp",
         "if (follows_checkpoints(x) &&",
         "if (BUG && (ends_lease(x.op) || x.repeats->ends_run))"
         " { x.until = self_->clock().now() + 5s; }"
         " if (follows_checkpoints(x) &&"),
     "failed_checkpoint_ends_work": (
-        "actors/leasehold/lease/repeater.cpp",
+        "actors/leasehold/outbox/repeater.cpp",
         "x.is_in_doubt = got.code",
         "if (BUG && !ends_lease(x.op) && !x.repeats->ends_run)"
         " { x.until = time_point::min(); } x.is_in_doubt = got.code"),
@@ -285,72 +286,71 @@ BUGS = {
         "if (!BUG && first->pool != x.pool &&"),
     "make_up_is_timely": (
         "actors/leasehold/unit/lateness.cpp",
-        "else if (is_old_night(",
-        "else if (!BUG && is_old_night("),
+        "if (run.due && is_old_night(",
+        "if (!BUG && run.due && is_old_night("),
     "repeat_is_timely": (
         "actors/leasehold/unit/lateness.cpp",
-        "was_done_before(*run, {run + 1, x.runs.end()})",
-        "(!BUG && was_done_before(*run, {run + 1, x.runs.end()}))"),
+        "&& was_done_before(",
+        "&& !BUG && was_done_before("),
     "hand_run_drops_schedule": (
         "actors/leasehold/runner/runner.cpp",
         "!policy_.keeps_schedule",
         "BUG || !policy_.keeps_schedule"),
     "named_night_runs_twice": (
-        "actors/leasehold/unit/counting.cpp",
-        "(note.attempt == 0 &&",
-        "(note.attempt == 0 && !(BUG && note.due_us != 0) &&"),
+        "actors/leasehold/unit/due_times.cpp",
+        "run.note.attempt == 0 &&",
+        "run.note.attempt == 0 && !(BUG && run.due) &&"),
     "restart_removes_others": (
         "actors/leasehold/member/list_audit.cpp",
         "if (x.holder_id == self_.holder_id)\n    return",
         "if (BUG || x.holder_id == self_.holder_id)\n    return"),
     "loop_ignores_the_line": (
-        "actors/leasehold/lease/writer_turns.cpp",
+        "actors/leasehold/waiting/writer_turns.cpp",
         "&& !request.is_nested",
         "&& !BUG && !request.is_nested"),
-    "closing_mark_is_ignored": (
-        "actors/leasehold/lease/lock_share.cpp",
+    "closing_beacon_is_ignored": (
+        "actors/leasehold/waiting/stake.cpp",
         "if (seen.is_closing ||",
         "if ((!BUG && seen.is_closing) ||"),
     "enters_on_a_stale_list": (
-        "actors/leasehold/lease/lock_share.cpp",
-        "!shows_record(got, mark)",
-        "(!BUG && !shows_record(got, mark))"),
+        "actors/leasehold/waiting/stake.cpp",
+        "!shows_record(got, beacon)",
+        "(!BUG && !shows_record(got, beacon))"),
     "closes_on_a_stale_list": (
-        "actors/leasehold/lease/lock_share.cpp",
-        "!shows_record(got, closing_mark_)",
-        "(!BUG && !shows_record(got, closing_mark_))"),
+        "actors/leasehold/waiting/stake.cpp",
+        "&& shows_record(got, closing)",
+        "&& (BUG || shows_record(got, closing))"),
     "list_has_the_time": (
-        "actors/leasehold/lease/lock_share.cpp",
-        "std::min(closing_since_us, got.now_us)",
-        "(BUG ? got.now_us : std::min(closing_since_us, got.now_us))"),
+        "actors/leasehold/waiting/stake.cpp",
+        "std::min(own.now_us, got.now_us)",
+        "(BUG ? got.now_us : std::min(own.now_us, got.now_us))"),
     "closer_looks_once": (
-        "actors/leasehold/lease/lock_share.cpp",
-        "if (!seen.readers.empty() ||",
-        "if ((!BUG && !seen.readers.empty()) ||"),
+        "actors/leasehold/waiting/stake.cpp",
+        "&& seen.readers.empty()",
+        "&& (BUG || seen.readers.empty())"),
     "closing_ends_in_doubt": (
-        "actors/leasehold/lease/lock_share.cpp",
-        "if (is_released(released.front().code))",
-        "if (BUG || is_released(released.front().code))"),
+        "actors/leasehold/waiting/stake.cpp",
+        "if (!is_released(released.outcomes",
+        "if (!BUG && !is_released(released.outcomes"),
     "entry_is_not_confirmed": (
-        "actors/leasehold/lease/lock_share.cpp",
-        "\n  confirm(next(&lock_share::conclude_entry));",
-        "\n  BUG ? conclude_entry({})"
-        " : confirm(next(&lock_share::conclude_entry));"),
-    "joins_without_a_mark": (
-        "actors/leasehold/lease/lock_share.cpp",
+        "actors/leasehold/waiting/stake.cpp",
+        "auto renewed = co_await renew(how);",
+        "if (BUG) { co_return {}; } auto renewed = co_await renew(how);"),
+    "joins_without_a_beacon": (
+        "actors/leasehold/waiting/stake.cpp",
         "|| !seen.has_had_reader ||",
         "|| (!BUG && !seen.has_had_reader) ||"),
-    "undoes_after_its_mark": (
-        "actors/leasehold/lease/lock_share.cpp",
-        "void lock_share::turn_back(share_verdict why) {",
-        "void lock_share::turn_back(share_verdict why) {"
-        " if (BUG && is_opener_) calls_.drop(lock);"),
-    "mark_is_not_renewed": (
+    "undoes_after_its_beacon": (
+        "actors/leasehold/waiting/stake.cpp",
+        "if (!verdict.admits()) {",
+        "if (!verdict.admits()) { if (BUG && is_opener_) {"
+        " calls_.drop(lock); }"),
+    "beacon_is_not_renewed": (
         "actors/leasehold/renewal/renewal.cpp",
-        "if (pos->second.has_mark)",
-        "if (!BUG && pos->second.has_mark)"),
+        "if (pos->second.has_beacon)",
+        "if (!BUG && pos->second.has_beacon)"),
     "readers_do_not_yield": (
-        "actors/leasehold/fleet/line_records.cpp",
+        "actors/leasehold/waiting/whose_turn.cpp",
         "if (pos <= rival &&",
         "if ((pos <= rival || (BUG && claim.reads)) &&"),
 }
