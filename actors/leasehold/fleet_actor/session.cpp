@@ -2,6 +2,7 @@
 #include "leasehold/fleet_actor/session.hpp"
 
 #include "leasehold/backend/operator_grant.hpp"
+#include "leasehold/conversation/outage.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/row_finder.hpp"
 #include "leasehold/fleet/unit_list.hpp"
@@ -34,11 +35,13 @@ bool session::is_still_in_force(const wish& x) {
 
 void session::through_outage(const std::function<void()>& step) {
   constexpr duration pause = 500ms;
+  internal::outage<duration> so_far;
+  // Only the pauses count, since this session has no clock.
   for (duration paused{0};; paused += pause) {
     try {
       return step();
     } catch (const blocking::failure& why) {
-      if (!is_outage(why.code) || paused >= outage_limit_) {
+      if (!so_far.calls_for_repeat(why, {.limit = outage_limit_}, 0s, paused)) {
         outage_limit_ = 0s;
         throw;
       }

@@ -61,22 +61,26 @@ void planner::end_probe() {
 }
 
 void planner::execute_with_retries(std::vector<backend::operation> ops,
-                                   moment until,
-                                   const port::on_outcomes& then) {
+                                   internal::patience how,
+                                   const port::on_outcomes& then,
+                                   internal::outage<moment> so_far) {
   auto sent = ops;
-  io_.execute(std::move(sent), [this, ops = std::move(ops), until,
-                                then](auto& outcomes) mutable {
+  io_.execute(std::move(sent), [this, ops = std::move(ops), how, then, so_far,
+                                began = io_.now()](auto& outcomes) mutable {
     auto code = &backend::outcome::code;
-    if (until == not_planned
-        && std::ranges::count(outcomes, ec::unknown_outcome, code) > 0)
-      until = io_.now() + std::min(how_.ttl, internal::longest_release_wait);
-    if (until == not_planned || io_.now() >= until
-        || std::ranges::none_of(outcomes, is_outage, code))
+    auto bad = std::ranges::find(outcomes, ec::unknown_outcome, code);
+    if (bad == outcomes.end())
+      bad = std::ranges::find_if(outcomes, is_outage, code);
+    // The time to clear up a doubt begins with that doubt.
+    auto now = io_.now();
+    if (bad == outcomes.end()
+        || !so_far.calls_for_repeat(internal::to_failure(*bad), how,
+                                    how.needs_doubt ? now : began, now))
       return then(outcomes);
     for (auto& op : ops)
       op = backend::operation::repeat_of(std::move(op));
     repeats_.emplace_back(
-      [this, ops, until, then] { execute_with_retries(ops, until, then); });
+      [=, this] { execute_with_retries(ops, how, then, so_far); });
     io_.wake_at(repeat_at_ = std::min(repeat_at_, io_.now() + mark_retry));
   });
 }
@@ -110,7 +114,8 @@ void planner::acquire_for_history_marks() {
   }
   writing_ = ops.size();
   execute_with_retries(
-    ops, not_planned, [this, ops](std::vector<backend::outcome>& outcomes) {
+    ops, patience_in_doubt(),
+    [this, ops](std::vector<backend::outcome>& outcomes) {
       for (std::size_t i = 0; i < ops.size(); ++i) {
         auto& id = ops[i].work_id;
         if (auto& got = outcomes[i]; got.ok()) {
@@ -151,7 +156,7 @@ void planner::write_history_mark(const token& tok, const prior& found) {
            internal::ledger_of(*record, {{}, exit, {}, reason},
                                internal::to_time(got.now_us)))
                    : internal::undo(tok, exit)},
-        io_.now() + std::min(how_.ttl, internal::longest_release_wait),
+        {.limit = std::min(how_.ttl, internal::longest_release_wait)},
         [this, tok, note = plan.note](auto& outcomes) mutable {
           --writing_;
           auto is_written = outcomes.front().ok();

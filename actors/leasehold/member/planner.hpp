@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/conversation/outage.hpp"
 #include "leasehold/event_stream.hpp"
 #include "leasehold/fleet/view_poller.hpp"
 #include "leasehold/member/orders.hpp"
 #include "leasehold/member/plan_state.hpp"
 #include "leasehold/member/track_record.hpp"
+#include "leasehold/protocol/call_repeats.hpp"
 #include "leasehold/random.hpp"
 #include "leasehold/slot/dispatcher.hpp"
 #include "leasehold/unit/next_run.hpp"
@@ -105,13 +107,19 @@ public:
   /// has failed here.
   duration head_start{0};
 
-  /// Executes `ops`, repeats them during an outage up to the time `until`, and
-  /// passes the last outcomes to `then`. It serves the leases that the pool
-  /// takes only to write a history entry, which bypass the LEASE actor and its
-  /// retries. If `until` is `not_planned`, the repeats begin only after an
-  /// unknown outcome, and last at most one ttl.
-  void execute_with_retries(std::vector<backend::operation> ops, moment until,
-                            const port::on_outcomes& then);
+  /// Executes `ops`, repeats them during an outage, and passes the last
+  /// outcomes to `then`. It serves the leases that the pool takes only to write
+  /// a history entry, which bypass the LEASE actor and its retries.
+  void execute_with_retries(std::vector<backend::operation> ops,
+                            internal::patience how,
+                            const port::on_outcomes& then,
+                            internal::outage<moment> so_far = {});
+
+  /// The patience for the acquire of such a lease. It is repeated only to learn
+  /// whether it was granted.
+  internal::patience patience_in_doubt() const {
+    return {std::min(how_.ttl, internal::longest_release_wait), true};
+  }
 
   /// See member::has_offers.
   bool has_offers() const;

@@ -342,7 +342,7 @@ void removals::acquire(rows found) {
     ops.back().request = internal::new_request_id(*how_.random);
   }
   planner_.execute_with_retries(
-    std::move(ops), not_planned,
+    std::move(ops), planner_.patience_in_doubt(),
     [this, found = std::move(found)](auto& grants) { write(found, grants); });
 }
 
@@ -371,7 +371,7 @@ void removals::write(const rows& found,
   };
   if (ops.empty())
     return end();
-  planner_.execute_with_retries(std::move(ops), io_.now() + how_.ttl,
+  planner_.execute_with_retries(std::move(ops), {.limit = how_.ttl},
                                 [end](auto&) { end(); });
 }
 
