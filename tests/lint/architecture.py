@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Every test that a table of these pages names in its last column exists."""
+"""Every test that these pages name in a table's column "Test" exists."""
 
 import os
 import re
@@ -15,9 +15,10 @@ def main():
     named = {}
     for page in PAGES:
         with open(f"{root}/{page}", encoding="utf-8") as f:
-            for name in re.findall(r"`([a-z0-9_]+)`(?=[^|]*\|\s*$)", f.read(),
-                                   re.M):
-                named[name] = page
+            tables = re.findall(r"\| Test \|\n(?:\|.*\n)+", f.read())
+        for name in re.findall(r"`([a-z0-9_]+)`(?=[^|]*\|\s*$)",
+                               "".join(tables), re.M):
+            named[name] = page
     known = set()
     for base, _, names in os.walk(f"{root}/tests"):
         for name in names:
