@@ -55,7 +55,7 @@ void ask_for_grant(Self* self, const lease_actor& lease, acquire_request call,
 
 /// Makes a LEASE act as if the store had just refused `tok`. For virtual time
 /// only: no actor may run meanwhile.
-void mark_fenced(const lease_actor& whom, const token& tok);
+void note_fenced(const lease_actor& whom, const token& tok);
 
 } // namespace internal
 

@@ -174,7 +174,7 @@ public:
       = internal::token_access::make(work_id, row->holder_id, row->number, 0);
     execute(backend::operation::fence(tok));
     if (auto pos = leases_.find(row->holder_id); pos != leases_.end())
-      internal::mark_fenced(pos->second, tok);
+      internal::note_fenced(pos->second, tok);
     this->run();
   }
 

@@ -4,7 +4,7 @@
 #include "leasehold/backend/catalogue.hpp"
 #include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/lock_actor.hpp"
-#include "leasehold/unit/judge.hpp"
+#include "leasehold/unit/reporter.hpp"
 #include "leasehold/vacuum.hpp"
 #include "leasehold/worker.hpp"
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Units that were taken off their list, and units whose members are gone.
 #include "leasehold/support/text.hpp"
-#include "leasehold/unit/judge.hpp"
+#include "leasehold/unit/reporter.hpp"
 #include "leasehold/worker.hpp"
 
 #include "support/fleet_world.hpp"

@@ -3,7 +3,7 @@
 // Work that outlasts a stop keeps its lease, also after its owner has ended.
 #include "leasehold/caf_extensions/relay.hpp"
 #include "leasehold/test_kit.hpp"
-#include "leasehold/unit/judge.hpp"
+#include "leasehold/unit/reporter.hpp"
 
 #include "support/printing.hpp"
 
@@ -74,7 +74,7 @@ struct fixture {
     if (got.rows.empty())
       return {};
     const fleet::view nobody{};
-    return internal::unit_judge{nobody}.judge(got.rows.front(), got.now_us);
+    return internal::unit_reporter{nobody}.judge(got.rows.front(), got.now_us);
   }
 
   test_kit<> kit;

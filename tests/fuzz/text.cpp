@@ -15,8 +15,8 @@
 #include "leasehold/schedule/due_text.hpp"
 #include "leasehold/schedule/period.hpp"
 #include "leasehold/session/password.hpp"
-#include "leasehold/unit/judge.hpp"
 #include "leasehold/unit/next_run.hpp"
+#include "leasehold/unit/reporter.hpp"
 #include "leasehold/url/url_login.hpp"
 
 #include "fuzz/driver.hpp"
@@ -176,7 +176,7 @@ void stored_runs(std::string_view text) {
   record.state = record.history = record.standing = text;
   fleet::view all{1};
   all.members.push_back({.roster = std::string{text}});
-  for (auto& x : internal::unit_judge{all}.judge(record, 1).runs)
+  for (auto& x : internal::unit_reporter{all}.judge(record, 1).runs)
     HOLDS(internal::encode_note(x.note).size() <= internal::max_note_bytes);
   static const fleet::options pool{.schedule = fleet::schedule{"0 2 * * *"}};
   constexpr std::int64_t now_us = 1'800'000'000'000'000;

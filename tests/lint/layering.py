@@ -59,7 +59,7 @@ MAY_BE_UNTYPED = (*CAF_FOLDERS, "actors/leasehold/entities.hpp",
                   *(f"actors/leasehold/entities/{name}.cpp"
                     for name in ("entity_router", "directory", "store_then")))
 # The test kit does this while no actor runs.
-TEST_KIT_HOOK = "object_of<lease>(whom)->mark_fenced(tok);"
+TEST_KIT_HOOK = "object_of<lease>(whom)->note_fenced(tok);"
 
 # Headers for programs that know nothing of CAF: nothing that they include,
 # directly or not, includes it.

@@ -7,7 +7,7 @@
 #include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/pool.hpp"
 #include "leasehold/runner.hpp"
-#include "leasehold/unit/judge.hpp"
+#include "leasehold/unit/reporter.hpp"
 #include "leasehold/worker.hpp"
 
 #include "simulation/bystander.hpp"

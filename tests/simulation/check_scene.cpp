@@ -8,7 +8,7 @@
 #include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/pool.hpp"
 #include "leasehold/support/text.hpp"
-#include "leasehold/unit/judge.hpp"
+#include "leasehold/unit/reporter.hpp"
 #include "leasehold/worker.hpp"
 
 #include "simulation/stage.hpp"

@@ -4,7 +4,7 @@
 #include "leasehold/fleet/control.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/view_reading.hpp"
-#include "leasehold/unit/judge.hpp"
+#include "leasehold/unit/reporter.hpp"
 
 #include "simulation/peer_network.hpp"
 #include "simulation/stage.hpp"

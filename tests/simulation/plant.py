@@ -123,7 +123,7 @@ BUGS = {
         ".reason = request.reason,",
         ".reason = BUG ? release_reason::none : request.reason,"),
     "due_time_is_overslept": (
-        "actors/leasehold/unit/plan_schedule.cpp",
+        "actors/leasehold/unit/which_night.cpp",
         "std::min(owed(), next_) + known_.offset",
         "std::min(owed(), next_) + known_.offset + (BUG ? next_ - due_ :"
         " duration{0})"),
@@ -204,16 +204,16 @@ BUGS = {
         "if (!facts.has_other_member || !is_last",
         "if (BUG || !facts.has_other_member || !is_last"),
     "skips_are_silent": (
-        "actors/leasehold/unit/plan_schedule.cpp",
+        "actors/leasehold/unit/which_night.cpp",
         "++note.skipped;",
         "if (BUG) { break; } ++note.skipped;"),
     "skip_keeps_attempts": (
-        "actors/leasehold/unit/plan_schedule.cpp",
+        "actors/leasehold/unit/which_night.cpp",
         "set_owed_time(x_, open_from(next_));",
         "if (BUG) { known_.owed = open_from(next_); } set_owed_time(x_,"
         " open_from(next_));"),
     "wrong_clock_is_final": (
-        "actors/leasehold/unit/plan_schedule.cpp",
+        "actors/leasehold/unit/which_night.cpp",
         "open < owed()",
         "!BUG && open < owed()"),
     "clock_repeats_a_night": (
@@ -269,7 +269,7 @@ BUGS = {
         "facts.is_cut_short = ",
         "facts.is_cut_short = !BUG && "),
     "lost_looks_removed": (
-        "actors/leasehold/unit/judge.cpp",
+        "actors/leasehold/unit/reporter.cpp",
         "listed.list == 0)",
         "(BUG || listed.list == 0))"),
     "removal_is_not_recorded": (
@@ -281,7 +281,7 @@ BUGS = {
         "if (list() == 0 ||",
         "if (BUG || list() == 0 ||"),
     "overlap_is_silent": (
-        "actors/leasehold/unit/judge.cpp",
+        "actors/leasehold/unit/reporter.cpp",
         "if (first->pool != x.pool &&",
         "if (!BUG && first->pool != x.pool &&"),
     "make_up_is_timely": (

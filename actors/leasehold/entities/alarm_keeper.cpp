@@ -3,7 +3,7 @@
 
 #include "leasehold/protocol/run_end.hpp"
 #include "leasehold/retry.hpp"
-#include "leasehold/unit/judge.hpp"
+#include "leasehold/unit/reporter.hpp"
 
 #include <algorithm>
 #include <utility>

@@ -150,7 +150,7 @@ struct overview {
   /// The health of entity types and singletons. `to_overview` leaves it empty.
   std::vector<type_health> types{};
 
-  /// See unit_judge::problems.
+  /// See unit_reporter::problems.
   std::vector<member_problem> problems{};
 
   /// How many units in each condition `units` leaves out, by pool.

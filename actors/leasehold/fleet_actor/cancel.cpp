@@ -9,8 +9,8 @@
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/fleet_actor/session.hpp"
-#include "leasehold/unit/judge.hpp"
 #include "leasehold/unit/repairs.hpp"
+#include "leasehold/unit/reporter.hpp"
 
 namespace leasehold::fleet {
 
@@ -52,7 +52,7 @@ private:
     auto record = read();
     auto past = internal::past_of(record, steps_.now());
     const auto* who
-      = internal::unit_judge{all}.member_for(record.work_id, &record);
+      = internal::unit_reporter{all}.member_for(record.work_id, &record);
     // `rests` says whether the unit would stay idle after the cancellation,
     // because it has a schedule or runs only when triggered. If its pool is not
     // running, the history tells: pools store a `rerun` delay with each run of

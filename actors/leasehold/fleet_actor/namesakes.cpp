@@ -4,7 +4,7 @@
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/fleet_actor/session.hpp"
-#include "leasehold/unit/judge.hpp"
+#include "leasehold/unit/reporter.hpp"
 
 namespace leasehold::fleet {
 
@@ -13,7 +13,7 @@ blocking::result<namesakes> read_namesakes(backend::store& store,
   return attempt([&] {
     session steps{store, {}};
     auto all = to_view(steps.list(view_query()));
-    const internal::unit_judge judge{all};
+    const internal::unit_reporter reporter{all};
     namesakes result;
     auto add = [&](const std::string& id) {
       if (id == name)
@@ -27,7 +27,7 @@ blocking::result<namesakes> read_namesakes(backend::store& store,
           place.semaphore != name || place.number == 0 || x.state_bytes)
         add(x.work_id);
     });
-    for (const auto& x : judge.named())
+    for (const auto& x : reporter.named())
       add(x.first);
     return result;
   });

@@ -6,9 +6,9 @@
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/fleet_actor/session.hpp"
-#include "leasehold/unit/judge.hpp"
 #include "leasehold/unit/past.hpp"
 #include "leasehold/unit/removal.hpp"
+#include "leasehold/unit/reporter.hpp"
 
 namespace leasehold::fleet {
 
@@ -25,7 +25,7 @@ public:
   std::vector<removed_unit> run() {
     check_request();
     auto all = to_view(steps_.list(view_query()));
-    internal::unit_judge judge{all};
+    internal::unit_reporter reporter{all};
     std::set named(request_.work_ids.begin(), request_.work_ids.end());
     auto ids = named;
     if (!request_.prefix.empty() || !request_.pool.empty())
@@ -39,9 +39,9 @@ public:
                      : internal::list_status{};
       if (!named.contains(id) && !is_selected(record, found))
         return;
-      const auto* lister = lister_of(id, record, found, all, judge);
+      const auto* lister = lister_of(id, record, found, all, reporter);
       if (lister == nullptr)
-        result.push_back(remove(id, record, found, judge));
+        result.push_back(remove(id, record, found, reporter));
       else if (named.contains(id))
         result.push_back({id, ec::invalid_argument,
                           internal::printable(id) + " is still listed by "
@@ -74,10 +74,10 @@ private:
 
   const member* lister_of(const std::string& id, const backend::row* record,
                           const internal::list_status& found, const view& all,
-                          const internal::unit_judge& judge) const {
-    if (auto pos = judge.named().find(id); pos != judge.named().end())
+                          const internal::unit_reporter& reporter) const {
+    if (auto pos = reporter.named().find(id); pos != reporter.named().end())
       return pos->second;
-    if (record == nullptr || !judge.may_be_run(id))
+    if (record == nullptr || !reporter.may_be_run(id))
       return nullptr;
     // No member publishes this work ID, but the published lists may be
     // incomplete. If a member still runs with the same list of units (`list`)
@@ -89,7 +89,7 @@ private:
     });
     if (pos == all.members.end() || found.is_removed || !found.is_of_pool)
       return nullptr;
-    auto unit = judge.judge(*record, steps_.now_us());
+    auto unit = reporter.judge(*record, steps_.now_us());
     return internal::is_trouble(unit.condition) || unit.is_unlisted ? nullptr
                                                                     : &*pos;
   }
@@ -103,7 +103,7 @@ private:
 
   removed_unit remove(const std::string& id, const backend::row* record,
                       const internal::list_status& found,
-                      const internal::unit_judge& judge) {
+                      const internal::unit_reporter& reporter) {
     if (record == nullptr)
       return {id, ec::invalid_argument,
               "there is no record of " + internal::printable(id)
@@ -134,7 +134,7 @@ private:
               .is_removed = true};
     steps_.or_throw(
       steps_.apply(internal::end_grant(*record, holder, got, mark)));
-    if (mark && judge.may_be_run(id)
+    if (mark && reporter.may_be_run(id)
         && internal::past_of(*record, internal::to_time(now_us)).last)
       hint_.units[id] = {};
     return mark ? removed_unit{.work_id = id, .is_changed = true} : busy;

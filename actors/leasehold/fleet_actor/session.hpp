@@ -3,8 +3,8 @@
 
 #include "leasehold/fleet/control.hpp"
 #include "leasehold/fleet/row_finder.hpp"
-#include "leasehold/unit/judge.hpp"
 #include "leasehold/unit/ledger.hpp"
+#include "leasehold/unit/reporter.hpp"
 
 #include <functional>
 #include <optional>

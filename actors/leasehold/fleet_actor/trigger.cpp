@@ -8,7 +8,7 @@
 #include "leasehold/fleet_actor/named_time.hpp"
 #include "leasehold/fleet_actor/session.hpp"
 #include "leasehold/fleet_actor/trigger_alarms.hpp"
-#include "leasehold/unit/judge.hpp"
+#include "leasehold/unit/reporter.hpp"
 
 namespace leasehold::fleet {
 
@@ -33,8 +33,8 @@ public:
       steps_.wait_out_outages(request_.timeout);
     auto all = to_view(steps_.list(view_query()));
     auto named = checked_names(request_);
-    std::optional<internal::unit_judge> judge{std::in_place, all};
-    auto alarms = find_alarms(steps_, *judge, named, request_.prefix);
+    std::optional<internal::unit_reporter> reporter{std::in_place, all};
+    auto alarms = find_alarms(steps_, *reporter, named, request_.prefix);
     // If the request names a time to run for (`due`), a unit may be busy with a
     // run for another time. The loop then waits and checks the units again,
     // until the timeout.
@@ -42,7 +42,7 @@ public:
     auto is_busy
       = [](auto& x) { return x.second.report.code == ec::lease_held; };
     for (;;) {
-      choose_units(all, *judge, named, alarms.has_value());
+      choose_units(all, *reporter, named, alarms.has_value());
       if (steps_.now_us() >= end_us || std::ranges::none_of(units_, is_busy)) {
         if (!call_.units.empty())
           start_units();
@@ -55,7 +55,7 @@ public:
       call_.units.clear();
       call_.since_us = 0;
       all = to_view(steps_.list(view_query()));
-      judge.emplace(all);
+      reporter.emplace(all);
     }
     while (request_.wait && read_runs() > 0)
       steps_.rest(1000 + units_.size());
@@ -86,15 +86,15 @@ private:
     }
   };
 
-  void choose_units(const view& all, const internal::unit_judge& judge,
+  void choose_units(const view& all, const internal::unit_reporter& reporter,
                     const std::set<std::string>& named, bool has_entities) {
     auto ids = named;
     if (auto& prefix = request_.prefix; !prefix.empty()) {
-      for (auto& [id, who] : judge.named())
+      for (auto& [id, who] : reporter.named())
         if (id.starts_with(prefix))
           ids.insert(id);
       steps_.each_unit(prefix, [&](const backend::row& x) {
-        if (x.exit != exit_mode::retired && judge.may_be_run(x.work_id)
+        if (x.exit != exit_mode::retired && reporter.may_be_run(x.work_id)
             && !is_place_of_pool(all, x.work_id))
           ids.insert(x.work_id);
         else if (!named.contains(x.work_id))
@@ -111,14 +111,14 @@ private:
              + std::to_string(most_triggered));
     steps_.each_past({ids.begin(), ids.end()}, [&](auto& id, auto* found) {
       auto record = found != nullptr ? *found : backend::row{};
-      auto& x = units_[id] = {check(all, judge, id, record), record.number};
+      auto& x = units_[id] = {check(all, reporter, id, record), record.number};
       // Only a member's lease counts as a run that answers the trigger. Any
       // other holder may just be using the record as a lock.
       auto is_running
         = is_held(record, steps_.now_us()) && is_member(all, record.holder_id);
       transfer call{.number = record.number - (is_running ? 1 : 0)};
       if (x.awaits_start() && !request_.due.empty()) {
-        auto why = name_time(request_, all, judge.member_for(id, found), id,
+        auto why = name_time(request_, all, reporter.member_for(id, found), id,
                              record, call)
                      .error_or(internal::failure{});
         x.report = {id, why.code, std::move(why.detail)};
@@ -129,7 +129,7 @@ private:
   }
 
   static triggered_unit check(const view& all,
-                              const internal::unit_judge& judge,
+                              const internal::unit_reporter& reporter,
                               const std::string& id,
                               const backend::row& record) {
     auto title = internal::printable(id);
@@ -141,7 +141,7 @@ private:
               title + " is retired; to run it again, reset it with --retired"};
     // A unit that has a record is accepted even if no member lists it, since
     // its pool may be restarting.
-    if (record.number == 0 && !judge.may_be_run(id))
+    if (record.number == 0 && !reporter.may_be_run(id))
       return {id, ec::invalid_argument,
               "no running pool has the unit " + title
                 + "; check its name, or start its pool"};

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/fleet_actor/trigger_alarms.hpp"
 
-#include "leasehold/unit/judge.hpp"
+#include "leasehold/unit/reporter.hpp"
 
 #include <ranges>
 
@@ -161,10 +161,9 @@ private:
 
 } // namespace
 
-std::optional<entity_alarms> find_alarms(session& steps,
-                                         const internal::unit_judge& judge,
-                                         std::set<std::string>& names,
-                                         const std::string& prefix) {
+std::optional<entity_alarms>
+find_alarms(session& steps, const internal::unit_reporter& reporter,
+            std::set<std::string>& names, const std::string& prefix) {
   // A type of entities is recognised by the record of its shard 0, which exists
   // once that shard has had a holder.
   std::map<std::string, bool> has_shards;
@@ -176,7 +175,7 @@ std::optional<entity_alarms> find_alarms(session& steps,
     if (is_new)
       pos->second
         = !steps.list({.work_id = shard_work_id(type, 0)}).rows.empty();
-    return pos->second && !judge.named().contains(name);
+    return pos->second && !reporter.named().contains(name);
   };
   std::vector<std::string> likely;
   std::ranges::copy_if(names, std::back_inserter(likely), may_be_entity);

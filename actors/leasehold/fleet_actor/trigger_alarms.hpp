@@ -5,7 +5,7 @@
 
 #include "leasehold/entity_records/entity_records.hpp"
 #include "leasehold/fleet_actor/session.hpp"
-#include "leasehold/unit/judge.hpp"
+#include "leasehold/unit/reporter.hpp"
 
 #include <map>
 
@@ -17,10 +17,9 @@ using entity_alarms = std::map<std::string, alarm_record>;
 /// Removes the names of entities from `names`. Returns their alarms, and the
 /// failing alarms under `prefix`. Returns nothing if the request concerns no
 /// entities.
-std::optional<entity_alarms> find_alarms(session& steps,
-                                         const internal::unit_judge& judge,
-                                         std::set<std::string>& names,
-                                         const std::string& prefix);
+std::optional<entity_alarms>
+find_alarms(session& steps, const internal::unit_reporter& reporter,
+            std::set<std::string>& names, const std::string& prefix);
 
 std::vector<triggered_unit> trigger_alarms(session& steps, const view& all,
                                            const trigger_request& request,

@@ -53,8 +53,8 @@ public:
 
   const char* name() const override;
 
-  /// See internal::mark_fenced.
-  void mark_fenced(const token& tok);
+  /// See internal::note_fenced.
+  void note_fenced(const token& tok);
 
 protected:
   behavior_type make_behavior() override;

@@ -17,7 +17,7 @@ const char* lease::name() const {
   return "leasehold.lease";
 }
 
-void lease::mark_fenced(const token& tok) {
+void lease::note_fenced(const token& tok) {
   if (auto* entry = find(tok); entry != nullptr && !entry->stopped)
     lose(*entry, ec::fenced, ec::none, detail_of(fenced_error(tok)));
 }
@@ -356,8 +356,8 @@ release_gauge& gauge_of(const lease_actor& whom) {
   return *shared_by<release_gauge>(whom);
 }
 
-void mark_fenced(const lease_actor& whom, const token& tok) {
-  object_of<lease>(whom)->mark_fenced(tok);
+void note_fenced(const lease_actor& whom, const token& tok) {
+  object_of<lease>(whom)->note_fenced(tok);
 }
 
 } // namespace internal

@@ -35,9 +35,9 @@ constexpr std::size_t most_digests = 64;
 
 } // namespace
 
-removals::removals(port& io, const dispatcher& permits, planner& marks,
+removals::removals(port& io, const dispatcher& permits, planner& writer,
                    const member_settings& how, const member& self)
-  : io_(io), permits_(permits), planner_(marks), how_(how), self_(self) {
+  : io_(io), permits_(permits), planner_(writer), how_(how), self_(self) {
   // nop
 }
 
@@ -112,8 +112,8 @@ void removals::finish() {
   // only if no member can have it.
   std::erase_if(dropped_, [this](auto& entry) {
     auto& x = entry.second;
-    return is_list_in_doubt || x.claimed == claim::foreign
-           || (x.list != 0 && x.claimed != claim::none);
+    return is_list_in_doubt || x.listed == still_listed::foreign
+           || (x.list != 0 && x.listed != still_listed::none);
   });
   queue_.insert_range(std::views::keys(dropped_));
   go_on();
@@ -133,15 +133,15 @@ bool removals::is_former_list(const other_list& other, const dropped& x) const {
             });
 }
 
-removals::claim removals::claim_of(const other_list& other,
-                                   const std::string& work_id,
-                                   const dropped& x) const {
+removals::still_listed removals::listing_by(const other_list& other,
+                                            const std::string& work_id,
+                                            const dropped& x) const {
   auto is_former = is_former_list(other, x);
   if (is_in_roster(other.roster, work_id))
-    return is_former ? claim::lagging : claim::foreign;
+    return is_former ? still_listed::lagging : still_listed::foreign;
   auto has_had_it = x.list != 0 && other.lists.contains(x.list);
-  return !other.is_whole && (is_former || has_had_it) ? claim::possible
-                                                      : claim::none;
+  return !other.is_whole && (is_former || has_had_it) ? still_listed::possible
+                                                      : still_listed::none;
 }
 
 void removals::note_losses(const std::vector<other_list>& gone) {
@@ -157,7 +157,8 @@ void removals::note_losses(const std::vector<other_list>& gone) {
       auto is_replaced
         = (is_former_list(other, x) && (x.list == 0 || other.has_left_in_order))
           || other.updated_us < self_.started_us;
-      return !is_replaced && claim_of(other, entry.first, x) != claim::none;
+      return !is_replaced
+             && listing_by(other, entry.first, x) != still_listed::none;
     });
 }
 
@@ -166,24 +167,25 @@ void removals::queue_unclaimed(bool have_lists_changed) {
   std::optional<other_lists::lists> lists;
   for (auto pos = dropped_.begin(); pos != dropped_.end();) {
     auto& [work_id, x] = *pos;
-    if (!x.claimed || have_lists_changed) {
-      x.claimed = far_lists_.contains(x.list) ? claim::possible : claim::none;
+    if (!x.listed || have_lists_changed) {
+      x.listed = far_lists_.contains(x.list) ? still_listed::possible
+                                             : still_listed::none;
       if (!lists)
         lists = others_.collect();
       for (const auto& other : *lists)
-        x.claimed = std::max(*x.claimed, claim_of(other.second, work_id, x));
+        x.listed = std::max(*x.listed, listing_by(other.second, work_id, x));
     }
     auto age = now - x.since;
-    if (x.list != 0 && x.claimed != claim::none && age > longest_deploy) {
+    if (x.list != 0 && x.listed != still_listed::none && age > longest_deploy) {
       pos = dropped_.erase(pos);
       continue;
     }
     // If this member has dropped the unit itself, it waits only for
     // `longest_reload` for members that merely may list the unit. A member that
     // does list the unit takes the recorded removal back.
-    auto has_waited
-      = x.list == 0 && x.claimed == claim::possible && age > longest_reload;
-    if ((x.claimed == claim::none || has_waited) && now >= x.read_at
+    auto has_waited = x.list == 0 && x.listed == still_listed::possible
+                      && age > longest_reload;
+    if ((x.listed == still_listed::none || has_waited) && now >= x.read_at
         && age >= roster_polls * how_.pool.poll && !is_list_in_doubt)
       queue_.insert(work_id);
     ++pos;

@@ -22,7 +22,7 @@ class removals {
 public:
   /// `self` is the record in which this process describes itself to the other
   /// members. The pool's agent keeps it up to date.
-  removals(port& io, const dispatcher& permits, planner& marks,
+  removals(port& io, const dispatcher& permits, planner& writer,
            const member_settings& how, const member& self);
 
   /// Returns the ID of this pool's list of units, for `member::list`. The ID is
@@ -61,7 +61,7 @@ public:
 private:
   /// Whether other members still list a unit that this member has dropped. A
   /// later value takes precedence over an earlier one.
-  enum class claim : std::uint8_t {
+  enum class still_listed : std::uint8_t {
     none,
     /// They may list it, since they publish only a part of their work IDs.
     /// They have an older version of our list, or the list that the unit was
@@ -81,15 +81,15 @@ private:
     /// units removed during a restart) has found the unit; else 0.
     std::uint32_t list = 0;
     /// Whether other members list the unit; absent until the next poll.
-    std::optional<claim> claimed = {};
+    std::optional<still_listed> listed = {};
   };
 
   using rows = std::vector<backend::row>;
 
   bool is_listed(const std::string& work_id) const;
 
-  claim claim_of(const other_list& other, const std::string& work_id,
-                 const dropped& x) const;
+  still_listed listing_by(const other_list& other, const std::string& work_id,
+                          const dropped& x) const;
 
   bool is_former_list(const other_list& other, const dropped& x) const;
 

@@ -51,7 +51,7 @@ void slot::end_attempt() {
   }
   auto& result = *x.result;
   if (verdict.is_overdue)
-    mark_overdue(result);
+    explain_overdue(result);
   else if (verdict.lacks_result)
     result.detail = "its worker ended without a result; call finish(self, job, "
                     "...) on each path, also in the handlers of errors";

@@ -75,7 +75,7 @@ void slot::on_overdue(ec why) {
                            : "it has made no progress"));
 }
 
-void slot::mark_overdue(work_result& result) const {
+void slot::explain_overdue(work_result& result) const {
   result.note.is_overdue = run_->passed_limit == ec::deadline_exceeded;
   result.detail = result.note.is_overdue
                     ? "it did not end within its time limit of "

@@ -342,7 +342,7 @@ private:
   void on_overdue(ec why);
 
   /// Says in `result` which limit the run has passed.
-  void mark_overdue(work_result& result) const;
+  void explain_overdue(work_result& result) const;
 
   // -- the start of a run: beginning.cpp --------------------------------------
 

@@ -88,7 +88,7 @@ void slot::abandon_worker() {
     work_result failure;
     if (run_->passed_limit != ec::none) {
       run_->is_in_history = true;
-      mark_overdue(failure);
+      explain_overdue(failure);
       failure.note.ending = run_ending::failed;
       failure.note.detail = failure.detail;
     }

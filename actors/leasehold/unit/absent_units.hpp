@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "leasehold/unit/judge.hpp"
+#include "leasehold/unit/reporter.hpp"
 
 #include <map>
 #include <string>
@@ -14,14 +14,14 @@ namespace leasehold::internal {
 /// records of a list query one by one, sorted by work ID.
 class absent_units {
 public:
-  /// `prefix` and `after` are those of the list query. `judge` must outlive
+  /// `prefix` and `after` are those of the list query. `reporter` must outlive
   /// this object.
-  absent_units(const unit_judge& judge, std::string prefix,
+  absent_units(const unit_reporter& reporter, std::string prefix,
                const std::string& after = {})
     : prefix_(std::move(prefix)),
-      next_(after.empty() ? judge.named().lower_bound(prefix_)
-                          : judge.named().upper_bound(after)),
-      end_(judge.named().end()) {
+      next_(after.empty() ? reporter.named().lower_bound(prefix_)
+                          : reporter.named().upper_bound(after)),
+      end_(reporter.named().end()) {
     // nop
   }
 

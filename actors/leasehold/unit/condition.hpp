@@ -8,7 +8,7 @@
 
 namespace leasehold::internal {
 
-/// What `unit_judge` has found out about a unit.
+/// What `unit_reporter` has found out about a unit.
 struct unit_case {
   const unit_evidence& unit;
   store_time now;

@@ -3,8 +3,8 @@
 
 #include "leasehold/schedule/due_text.hpp"
 #include "leasehold/unit/done.hpp"
-#include "leasehold/unit/judge.hpp"
 #include "leasehold/unit/removal.hpp"
+#include "leasehold/unit/reporter.hpp"
 
 #include <array>
 #include <map>
@@ -241,13 +241,13 @@ fallible<store_time> read_date(store_time midnight, const fleet::view& all,
                                const backend::row& record) {
   const named_date date{rfc3339(to_us(midnight)).substr(0, 10), midnight};
   auto now = to_time(all.now_us);
-  const unit_judge judge{all};
+  const unit_reporter reporter{all};
   auto listed = list_status_of(record, now);
   auto runs = shown_history_of(record, now);
-  if (listed.is_removed && !judge.named().contains(record.work_id))
+  if (listed.is_removed && !reporter.named().contains(record.work_id))
     return date_after_removal(date, record.work_id, runs);
   auto known = past_of(record, now).standing.due;
-  const auto* who = judge.member_for(record.work_id, &record);
+  const auto* who = reporter.member_for(record.work_id, &record);
   if (who != nullptr && !who->schedule.empty())
     return read_named_time(date.text, all, *who, record)
       .and_then([now](store_time due) { return refuse_if_ahead(due, now); });

@@ -4,7 +4,7 @@
 #include "leasehold/fleet/wishes.hpp"
 #include "leasehold/support/enum_names.hpp"
 #include "leasehold/unit/absent_units.hpp"
-#include "leasehold/unit/judge.hpp"
+#include "leasehold/unit/reporter.hpp"
 
 #include <algorithm>
 #include <set>
@@ -45,19 +45,19 @@ overview to_overview(backend::listing records, view all,
   overview result{std::move(all), {}, is_complete};
   result.fleet.now_us = records.now_us;
   drop_spent_drains(result.fleet);
-  internal::unit_judge judge{result.fleet};
-  internal::absent_units absent{judge, std::string{prefix}};
+  internal::unit_reporter reporter{result.fleet};
+  internal::absent_units absent{reporter, std::string{prefix}};
   auto add_absent = [&](const std::string& work_id) {
-    result.units.push_back(judge.judge_absent(work_id));
+    result.units.push_back(reporter.judge_absent(work_id));
   };
   for (auto& x : records.rows) {
     absent.before(x.work_id, add_absent);
-    if (judge.is_work(x))
-      result.units.push_back(judge.judge(std::move(x), records.now_us));
+    if (reporter.is_work(x))
+      result.units.push_back(reporter.judge(std::move(x), records.now_us));
   }
   if (is_complete)
     absent.rest(add_absent);
-  result.problems = judge.problems();
+  result.problems = reporter.problems();
   return result;
 }
 

@@ -221,7 +221,7 @@ task<> joint_turns::take_turn(queue_ptr queue, line_view seen,
   const auto& claim = queue->at->claim;
   auto own = readers_.open_stake(claim);
   auto is_new = own == nullptr;
-  entry_verdict verdict;
+  stake_verdict verdict;
   if (is_new) {
     own = std::make_shared<stake>(record_calls_, claim, std::move(terms));
     queue->entering = own;
@@ -248,7 +248,7 @@ task<> joint_turns::take_turn(queue_ptr queue, line_view seen,
 }
 
 void joint_turns::note_verdict(call_queue& queue,
-                               const entry_verdict& verdict) {
+                               const stake_verdict& verdict) {
   if (verdict.number != queue.verdict.number
       || verdict.is_changing != queue.verdict.is_changing)
     queue.at->moved_at = queue.refused_since = self_->clock().now();

@@ -60,7 +60,7 @@ private:
     /// Set if the queue has ended meanwhile; see readers::owe.
     std::function<void()> settle;
     /// The last answer about the stake, and since when its token is in the way.
-    entry_verdict verdict;
+    stake_verdict verdict;
     time_point refused_since;
     std::int64_t barred = 0;
     outage_wait outage;
@@ -102,7 +102,7 @@ private:
   task<> take_turn(queue_ptr queue, line_view seen, backend::listing got,
                    lease_terms_ptr terms, bool outlasts_outages);
 
-  void note_verdict(call_queue& queue, const entry_verdict& verdict);
+  void note_verdict(call_queue& queue, const stake_verdict& verdict);
 
   /// Leaves a stake that no call wants any more, and then calls `settle`.
   static task<> leave_unused(stake_ptr own, std::function<void()> settle);

@@ -69,7 +69,7 @@ lease_window_ptr stake::window_of(const record_calls::answer& got) const {
     got.sent + terms->window_of_grant(duration{own.expires_us - own.now_us}));
 }
 
-entry_verdict stake::changing() const {
+stake_verdict stake::changing() const {
   return {.why = {.code = ec::lease_held,
                   .detail = printable(name_)
                             + " is being opened or closed by others who share "
@@ -79,7 +79,7 @@ entry_verdict stake::changing() const {
 
 // -- entering -----------------------------------------------------------------
 
-task<entry_verdict> stake::enter(const backend::listing& before,
+task<stake_verdict> stake::enter(const backend::listing& before,
                                  std::int64_t barred, bool outlasts_outages) {
   auto how = usual_patience();
   if (outlasts_outages)
@@ -119,7 +119,7 @@ task<entry_verdict> stake::enter(const backend::listing& before,
   co_return verdict;
 }
 
-entry_verdict stake::join(const backend::outcome& refusal,
+stake_verdict stake::join(const backend::outcome& refusal,
                           const backend::listing& before, std::int64_t barred) {
   // A token without a beacon may belong to a `break`, or be about to be undone.
   auto seen = view_of_beacons(before, name_, refusal.number, before.now_us);
@@ -136,7 +136,7 @@ entry_verdict stake::join(const backend::outcome& refusal,
   return {};
 }
 
-task<entry_verdict> stake::secure(bool has_met_outage, patience how) {
+task<stake_verdict> stake::secure(bool has_met_outage, patience how) {
   // Nobody joins a single place, so it needs no beacon.
   if (!claim.is_joint()) {
     if (is_abandoned())
@@ -176,7 +176,7 @@ task<entry_verdict> stake::secure(bool has_met_outage, patience how) {
   co_return verdict_on_renewal(renewed);
 }
 
-entry_verdict stake::verdict_on_renewal(const fallible<>& renewed) const {
+stake_verdict stake::verdict_on_renewal(const fallible<>& renewed) const {
   if (renewed)
     return {};
   const auto& why = renewed.error();
@@ -196,7 +196,7 @@ entry_verdict stake::verdict_on_renewal(const fallible<>& renewed) const {
 
 // -- holding ------------------------------------------------------------------
 
-task<entry_verdict> stake::admit() {
+task<stake_verdict> stake::admit() {
   auto confirmed = co_await confirm();
   if (confirmed)
     co_return {};

@@ -7,7 +7,7 @@
 namespace leasehold::internal {
 
 /// The end of an attempt to become a reader.
-struct entry_verdict {
+struct stake_verdict {
   bool admits() const noexcept {
     return why.code == ec::none;
   }
@@ -44,11 +44,11 @@ public:
   ///
   /// With `outlasts_outages`, each step is repeated for a ttl, since a new
   /// attempt would find the token of this one in its way.
-  task<entry_verdict> enter(const backend::listing& before, std::int64_t barred,
+  task<stake_verdict> enter(const backend::listing& before, std::int64_t barred,
                             bool outlasts_outages);
 
   /// Decides whether a further reader of this process may work.
-  task<entry_verdict> admit();
+  task<stake_verdict> admit();
 
   /// Renews the token and the beacon. Callers that come while a renewal is in
   /// flight get the next one together.
@@ -90,17 +90,17 @@ private:
   /// The window of the grant that is the first outcome of `got`.
   lease_window_ptr window_of(const record_calls::answer& got) const;
 
-  entry_verdict changing() const;
+  stake_verdict changing() const;
 
   /// Takes the token of the holder that has refused this process, unless it is
   /// not one to join.
-  entry_verdict join(const backend::outcome& refusal,
+  stake_verdict join(const backend::outcome& refusal,
                      const backend::listing& before, std::int64_t barred);
 
   /// The steps of `enter` once the token is known.
-  task<entry_verdict> secure(bool has_met_outage, patience how);
+  task<stake_verdict> secure(bool has_met_outage, patience how);
 
-  entry_verdict verdict_on_renewal(const fallible<>& renewed) const;
+  stake_verdict verdict_on_renewal(const fallible<>& renewed) const;
 
   task<fallible<>> renew(patience how);
 

@@ -13,8 +13,8 @@
 #include "leasehold/text/runs.hpp"
 #include "leasehold/transfer/moving_store.hpp"
 #include "leasehold/unit/absent_units.hpp"
-#include "leasehold/unit/judge.hpp"
 #include "leasehold/unit/lateness.hpp"
+#include "leasehold/unit/reporter.hpp"
 
 #include <unistd.h>
 
@@ -32,25 +32,25 @@ namespace {
 
 /// Judges a row that was listed without its state. It reads the state of a unit
 /// that runs after a failure, since a new state shows a recovery.
-fleet::unit_report judge_row(const internal::unit_judge& judge,
+fleet::unit_report judge_row(const internal::unit_reporter& reporter,
                              backend::store& from, backend::row record,
                              std::int64_t now_us) {
   auto has_state = record.state_bytes && fleet::is_held(record, now_us);
-  auto unit = judge.judge(std::move(record), now_us);
+  auto unit = reporter.judge(std::move(record), now_us);
   if (has_state && unit.condition <= fleet::unit_condition::failing)
     if (auto got = list_one(from, unit.work_id, true); !got.rows.empty())
-      return judge.judge(std::move(got.rows.front()), got.now_us);
+      return reporter.judge(std::move(got.rows.front()), got.now_us);
   return unit;
 }
 
 /// Whether a unit has a record only because of grants without work, such as dry
 /// runs, and no member lists it.
 bool is_only_probed(const fleet::unit_report& x,
-                    const internal::unit_judge& judge) {
+                    const internal::unit_reporter& reporter) {
   return x.runs.empty()
          && (x.is_lock || x.condition == fleet::unit_condition::idle)
          && x.record && !internal::is_declarable(x.record->previous_exit)
-         && !judge.named().contains(x.work_id);
+         && !reporter.named().contains(x.work_id);
 }
 
 /// The exit codes that Nagios defines for plugins.
@@ -92,7 +92,7 @@ public:
   }
 
   void take(const fleet::unit_report& x, const fleet::view& all,
-            const internal::unit_judge& judge) {
+            const internal::unit_reporter& reporter) {
     auto [code, text] = within_.count() != 0 || warn_.count() != 0
                           ? by_age(x, all)
                           : by_condition(x, all);
@@ -115,7 +115,7 @@ public:
                && (!x.pool.empty() || x.standing.owed_us != 0)
                && x.condition >= fleet::unit_condition::uncovered
                && !(x.is_unlisted && internal::is_trouble(x.condition))
-               && !judge.named().contains(x.work_id)) {
+               && !reporter.named().contains(x.work_id)) {
       text += "; if it has left its pool, run: "
               + unit_command("remove", x.work_id);
     }
@@ -142,9 +142,10 @@ public:
 
   /// Collects the problems that members report: all of them if `wants_all`, and
   /// otherwise those of the pools whose units were judged so far.
-  void take_problems(const internal::unit_judge& judge, bool wants_all) {
+  void take_problems(const internal::unit_reporter& reporter, bool wants_all) {
     auto is_wanted = [this](auto& pool) { return pools_.contains(pool); };
-    for (auto& x : wants_all ? judge.problems() : judge.problems(is_wanted))
+    for (auto& x :
+         wants_all ? reporter.problems() : reporter.problems(is_wanted))
       problems_.push_back(std::move(x.text));
   }
 
@@ -377,41 +378,41 @@ void check_named(const backend::store_source& source,
                  const check_options& options, plugin_check& result) {
   auto session = source.open();
   auto all = require_value(source, fleet::read_view(*session));
-  internal::unit_judge judge{all};
+  internal::unit_reporter reporter{all};
   result.find_entity_types(source, *session);
   for (auto& work_id :
        std::set(options.work_ids.begin(), options.work_ids.end())) {
     require_work_id(work_id);
     backend::list_query query{
       .work_id = work_id, .with_details = true, .with_history = true};
-    auto got = judge.named().contains(work_id)
+    auto got = reporter.named().contains(work_id)
                  ? session->list(query)
                  : list_work_or_entity(*session, query, false);
     require_ok(source, got);
     all.now_us = got.now_us;
     std::optional<fleet::unit_report> unit;
     if (!got.rows.empty())
-      unit
-        = judge_row(judge, *session, std::move(got.rows.front()), got.now_us);
-    else if (judge.named().contains(work_id))
-      unit = judge.judge_absent(work_id);
-    if (unit && !is_only_probed(*unit, judge))
-      result.take(*unit, all, judge);
+      unit = judge_row(reporter, *session, std::move(got.rows.front()),
+                       got.now_us);
+    else if (reporter.named().contains(work_id))
+      unit = reporter.judge_absent(work_id);
+    if (unit && !is_only_probed(*unit, reporter))
+      result.take(*unit, all, reporter);
     else
       result.add(plugin_critical, work_id,
                  "has never run, or its record was deleted");
   }
   result.take_entity_types(source, *session, all.now_us);
-  result.take_problems(judge, false);
+  result.take_problems(reporter, false);
 }
 
 void check_all(const backend::store_source& source, const std::string& prefix,
                plugin_check& result) {
   auto session = source.open();
   auto all = require_value(source, fleet::read_view(*session));
-  internal::unit_judge judge{all};
+  internal::unit_reporter reporter{all};
   result.find_entity_types(source, *session);
-  internal::absent_units absent{judge, prefix};
+  internal::absent_units absent{reporter, prefix};
   std::vector<std::string> missing;
   auto miss = [&missing](auto& work_id) { missing.push_back(work_id); };
   auto query = fleet::overview_query(prefix);
@@ -420,15 +421,15 @@ void check_all(const backend::store_source& source, const std::string& prefix,
   auto take = [&](backend::listing& page) {
     all.now_us = page.now_us;
     for (auto& x : page.rows) {
-      if (!judge.is_work(x, true))
+      if (!reporter.is_work(x, true))
         continue;
       absent.before(x.work_id, miss);
-      auto unit = judge_row(judge, *session, std::move(x), page.now_us);
-      if (is_only_probed(unit, judge))
+      auto unit = judge_row(reporter, *session, std::move(x), page.now_us);
+      if (is_only_probed(unit, reporter))
         continue;
       has_work = true;
       if (!unit.is_lock)
-        result.take(unit, all, judge);
+        result.take(unit, all, reporter);
     }
     return true;
   };
@@ -441,12 +442,12 @@ void check_all(const backend::store_source& source, const std::string& prefix,
     auto own = fleet::is_entity_record(work_id) ? list_one(*session, work_id)
                                                 : backend::listing{};
     require_ok(source, own);
-    result.take(own.rows.empty() ? judge.judge_absent(work_id)
-                                 : judge.judge(own.rows.front(), own.now_us),
-                all, judge);
+    result.take(own.rows.empty() ? reporter.judge_absent(work_id)
+                                 : reporter.judge(own.rows.front(), own.now_us),
+                all, reporter);
   }
   result.take_entity_types(source, *session, all.now_us);
-  result.take_problems(judge, prefix.empty() || result.total() == 0);
+  result.take_problems(reporter, prefix.empty() || result.total() == 0);
   if (!has_work && result.total() == 0 && result.code() == plugin_ok)
     fail(exit_code::no,
          formatted("store {} has no work{}", source.display(),

@@ -3,7 +3,7 @@
 #include "leasehold/fleet/wishes.hpp"
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/table.hpp"
-#include "leasehold/unit/judge.hpp"
+#include "leasehold/unit/reporter.hpp"
 
 #include <algorithm>
 #include <set>
@@ -59,7 +59,7 @@ void print_members(const globals& flags, const fleet::view& all) {
     print_diagnostic(text);
   for (auto& [pool, text] : failing_members(all))
     print_diagnostic(text);
-  for (auto& x : internal::unit_judge{all}.problems())
+  for (auto& x : internal::unit_reporter{all}.problems())
     print_diagnostic(on_one_line(x.text));
   if (!flags.quiet)
     for (auto& wish : all.wishes)

@@ -10,7 +10,7 @@
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/records.hpp"
 #include "leasehold/text/runs.hpp"
-#include "leasehold/unit/judge.hpp"
+#include "leasehold/unit/reporter.hpp"
 
 namespace leasehold::app {
 
@@ -121,7 +121,7 @@ int show_lease(const globals& flags, const show_options& options) {
   auto& x = found.lease();
   auto view = try_view(found.source, *found.session);
   view.now_us = found.got.now_us;
-  auto unit = internal::unit_judge{view}.judge(x, view.now_us);
+  auto unit = internal::unit_reporter{view}.judge(x, view.now_us);
   name_readers(*found.session, unit);
   auto own = list_alarm(*found.session, x.work_id);
   require_ok(found.source, own);

@@ -10,7 +10,7 @@
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/remedy.hpp"
 #include "leasehold/text/runs.hpp"
-#include "leasehold/unit/judge.hpp"
+#include "leasehold/unit/reporter.hpp"
 
 #include <algorithm>
 #include <deque>

@@ -4,7 +4,7 @@
 #include "leasehold/support/format.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/runs.hpp"
-#include "leasehold/unit/judge.hpp"
+#include "leasehold/unit/reporter.hpp"
 
 #include <algorithm>
 #include <array>

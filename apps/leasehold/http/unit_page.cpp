@@ -8,7 +8,7 @@
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/quantity.hpp"
 #include "leasehold/text/runs.hpp"
-#include "leasehold/unit/judge.hpp"
+#include "leasehold/unit/reporter.hpp"
 
 namespace leasehold::app::http {
 

@@ -10,7 +10,7 @@
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/quantity.hpp"
-#include "leasehold/unit/judge.hpp"
+#include "leasehold/unit/reporter.hpp"
 
 #include <prometheus/counter.h>
 #include <prometheus/histogram.h>

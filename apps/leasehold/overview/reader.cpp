@@ -13,7 +13,7 @@
 #include "leasehold/support/threads.hpp"
 #include "leasehold/transfer/moving_store.hpp"
 #include "leasehold/unit/absent_units.hpp"
-#include "leasehold/unit/judge.hpp"
+#include "leasehold/unit/reporter.hpp"
 
 #include <algorithm>
 #include <condition_variable>
@@ -90,7 +90,7 @@ class unit_collector {
 public:
   unit_collector(fleet::overview& all, const std::string& prefix,
                  bool only_counts)
-    : all_(all), judge_(all.fleet), absent_(judge_, prefix),
+    : all_(all), reporter_(all.fleet), absent_(reporter_, prefix),
       only_counts_(only_counts) {
     // nop
   }
@@ -99,15 +99,15 @@ public:
     all_.fleet.now_us = page.now_us;
     for (auto& x : page.rows) {
       absent_.before(x.work_id,
-                     [this](auto& id) { add(judge_.judge_absent(id)); });
-      if (judge_.is_work(x))
-        add(judge_.judge(std::move(x), page.now_us, true));
+                     [this](auto& id) { add(reporter_.judge_absent(id)); });
+      if (reporter_.is_work(x))
+        add(reporter_.judge(std::move(x), page.now_us, true));
     }
     page.rows = std::vector<backend::row>{};
   }
 
   void finish() {
-    absent_.rest([this](auto& id) { add(judge_.judge_absent(id)); });
+    absent_.rest([this](auto& id) { add(reporter_.judge_absent(id)); });
     all_.is_complete = left_out + never_run == 0;
   }
 
@@ -123,7 +123,7 @@ private:
     auto needs_look = x.condition <= fleet::unit_condition::paused;
     auto is_in_use
       = x.condition == fleet::unit_condition::running
-        || judge_.named().contains(x.work_id)
+        || reporter_.named().contains(x.work_id)
         || (!x.pool.empty() && x.condition != fleet::unit_condition::retired);
     return (needs_look || is_in_use)
            && ++(internal::is_trouble(x.condition) ? in_trouble_ : others_)
@@ -148,7 +148,7 @@ private:
   }
 
   fleet::overview& all_;
-  const internal::unit_judge judge_;
+  const internal::unit_reporter reporter_;
   internal::absent_units absent_;
   const bool only_counts_;
   std::size_t in_trouble_ = 0;

@@ -8,7 +8,7 @@
 #include "leasehold/store/query.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/output.hpp"
-#include "leasehold/unit/judge.hpp"
+#include "leasehold/unit/reporter.hpp"
 
 #include <algorithm>
 #include <map>
@@ -149,7 +149,7 @@ void refuse_entity(const backend::store_source& source, backend::store& from,
     = work_id == name || work_id.substr(internal::entity_prefix.size()) == name;
   auto shard = type + "#INDEX";
   if (auto all = fleet::read_view(from); all.ok()) {
-    if (internal::unit_judge{*all}.named().contains(name))
+    if (internal::unit_reporter{*all}.named().contains(name))
       return;
     for (auto& x : all->members)
       if (x.pool == type && x.units > 0)

@@ -7,7 +7,7 @@
 #include "leasehold/store/readers.hpp"
 #include "leasehold/support/format.hpp"
 #include "leasehold/unit/absent_units.hpp"
-#include "leasehold/unit/judge.hpp"
+#include "leasehold/unit/reporter.hpp"
 
 #include <optional>
 
@@ -80,21 +80,22 @@ for_each_unit(const backend::store_source& source, const std::string& prefix,
   auto session = source.open();
   // The first session may be reading the next page.
   backend::store_ptr second_session;
-  std::optional<internal::unit_judge> judge;
+  std::optional<internal::unit_reporter> reporter;
   std::optional<internal::absent_units> absent;
-  auto take_absent
-    = [&](const std::string& work_id) { take(judge->judge_absent(work_id)); };
+  auto take_absent = [&](const std::string& work_id) {
+    take(reporter->judge_absent(work_id));
+  };
   auto take_page = [&](backend::listing& page) {
-    if (!judge) {
-      judge.emplace(all = try_view(source, *session));
-      absent.emplace(*judge, prefix);
+    if (!reporter) {
+      reporter.emplace(all = try_view(source, *session));
+      absent.emplace(*reporter, prefix);
     }
     all.now_us = page.now_us;
     if (!with_reserved)
       hide_reserved(page.rows, prefix);
     for (auto& x : page.rows) {
       absent->before(x.work_id, take_absent);
-      auto unit = judge->judge(std::move(x), page.now_us);
+      auto unit = reporter->judge(std::move(x), page.now_us);
       if (has_readers(unit)) {
         if (!second_session)
           second_session = source.open();

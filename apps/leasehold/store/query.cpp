@@ -16,8 +16,8 @@
 #include "leasehold/text/output.hpp"
 #include "leasehold/text/records.hpp"
 #include "leasehold/text/runs.hpp"
-#include "leasehold/unit/judge.hpp"
 #include "leasehold/unit/past.hpp"
+#include "leasehold/unit/reporter.hpp"
 
 #include <algorithm>
 #include <future>
@@ -190,12 +190,12 @@ std::string awaited_text(const backend::store_source& source,
   if (!got.ok())
     return {};
   auto all = std::move(got).value();
-  internal::unit_judge judge{all};
+  internal::unit_reporter reporter{all};
   auto own = list_one(from, work_id);
-  if (own.rows.empty() && !judge.named().contains(work_id))
+  if (own.rows.empty() && !reporter.named().contains(work_id))
     return {};
-  auto unit = own.rows.empty() ? judge.judge_absent(work_id)
-                               : judge.judge(own.rows.front(), own.now_us);
+  auto unit = own.rows.empty() ? reporter.judge_absent(work_id)
+                               : reporter.judge(own.rows.front(), own.now_us);
   return formatted("it has not run yet\n  in pool {} it is {}: {}",
                    internal::printable(unit.pool), to_string(unit.condition),
                    on_one_line(condition_text(unit, all)));

@@ -10,7 +10,7 @@
 #include "leasehold/text/output.hpp"
 #include "leasehold/text/quantity.hpp"
 #include "leasehold/text/runs.hpp"
-#include "leasehold/unit/judge.hpp"
+#include "leasehold/unit/reporter.hpp"
 
 #include <algorithm>
 #include <array>
@@ -281,11 +281,11 @@ void print_records(const globals& flags,
 void print_records(const globals& flags, const std::vector<backend::row>& rows,
                    std::int64_t now_us, const std::vector<std::string>& when) {
   fleet::view alone{now_us};
-  internal::unit_judge judge{alone};
+  internal::unit_reporter reporter{alone};
   std::vector<fleet::unit_report> units;
   units.reserve(rows.size());
   for (auto& x : rows)
-    units.push_back(judge.judge(x, now_us));
+    units.push_back(reporter.judge(x, now_us));
   print_records(flags, units, alone, table_part::whole, when);
 }
 

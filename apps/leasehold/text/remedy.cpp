@@ -6,9 +6,9 @@
 #include "leasehold/support/format.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/records.hpp"
-#include "leasehold/unit/judge.hpp"
 #include "leasehold/unit/lateness.hpp"
 #include "leasehold/unit/removal.hpp"
+#include "leasehold/unit/reporter.hpp"
 
 #include <algorithm>
 

@@ -9,8 +9,8 @@
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/quantity.hpp"
 #include "leasehold/text/remedy.hpp"
-#include "leasehold/unit/judge.hpp"
 #include "leasehold/unit/lateness.hpp"
+#include "leasehold/unit/reporter.hpp"
 
 #include <algorithm>
 #include <array>

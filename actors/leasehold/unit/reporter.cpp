@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Gathers what the members and a unit's record say, for `decide_condition`.
-#include "leasehold/unit/judge.hpp"
+#include "leasehold/unit/reporter.hpp"
 
 #include "leasehold/backend/operator_grant.hpp"
 #include "leasehold/entity_records/shards.hpp"
@@ -110,7 +110,7 @@ std::optional<fleet::shard_load> shard_load_of(const backend::row& record,
 
 } // namespace
 
-unit_judge::unit_judge(const fleet::view& all)
+unit_reporter::unit_reporter(const fleet::view& all)
   : all_(all), semaphores_(semaphores_of(all)) {
   std::set<std::pair<std::string_view, std::string_view>> overlapping;
   std::set<std::pair<std::string_view, std::uint64_t>> complete;
@@ -138,13 +138,14 @@ unit_judge::unit_judge(const fleet::view& all)
   }
 }
 
-bool unit_judge::may_be_run(const std::string& work_id) const {
+bool unit_reporter::may_be_run(const std::string& work_id) const {
   return named_.contains(work_id) || std::ranges::any_of(pools_, [](auto& x) {
            return !x.second.is_complete;
          });
 }
 
-bool unit_judge::is_work(const backend::row& record, bool hides_places) const {
+bool unit_reporter::is_work(const backend::row& record,
+                            bool hides_places) const {
   auto kind = fleet::kind_of(record, semaphores_);
   if (kind == fleet::record_kind::place && !hides_places
       && !fleet::is_place_of(semaphores_, record.work_id))
@@ -153,7 +154,7 @@ bool unit_judge::is_work(const backend::row& record, bool hides_places) const {
          || named_.contains(record.work_id);
 }
 
-std::vector<fleet::member_problem> unit_judge::problems(
+std::vector<fleet::member_problem> unit_reporter::problems(
   const std::function<bool(const std::string& pool)>& is_wanted) const {
   auto concerns = [&is_wanted](const std::string& pool) {
     return !is_wanted || (!pool.empty() && is_wanted(pool));
@@ -186,13 +187,15 @@ std::vector<fleet::member_problem> unit_judge::problems(
   return result;
 }
 
-const fleet::member* unit_judge::lister_of(const std::string& work_id) const {
+const fleet::member*
+unit_reporter::lister_of(const std::string& work_id) const {
   auto pos = named_.find(work_id);
   return pos != named_.end() ? pos->second : nullptr;
 }
 
-const fleet::member* unit_judge::member_for(const std::string& work_id,
-                                            const backend::row* record) const {
+const fleet::member*
+unit_reporter::member_for(const std::string& work_id,
+                          const backend::row* record) const {
   const auto* lister = lister_of(work_id);
   if (lister != nullptr || record == nullptr)
     return lister;
@@ -202,8 +205,8 @@ const fleet::member* unit_judge::member_for(const std::string& work_id,
 }
 
 std::optional<expectation>
-unit_judge::expectation_for(unit_evidence& unit, const list_status& listed,
-                            fleet::unit_report& report) const {
+unit_reporter::expectation_for(unit_evidence& unit, const list_status& listed,
+                               fleet::unit_report& report) const {
   const auto* lister = lister_of(report.work_id);
   auto end = unit.runs.end();
   if (listed.is_removed && lister == nullptr) {
@@ -234,9 +237,9 @@ unit_judge::expectation_for(unit_evidence& unit, const list_status& listed,
   return result;
 }
 
-void unit_judge::decide(unit_evidence unit, const list_status& listed,
-                        store_time now, std::optional<exit_mode> before_idle,
-                        fleet::unit_report& report) const {
+void unit_reporter::decide(unit_evidence unit, const list_status& listed,
+                           store_time now, std::optional<exit_mode> before_idle,
+                           fleet::unit_report& report) const {
   auto expected = expectation_for(unit, listed, report);
   report.pool = expected ? expected->pool : "";
   report.standing = to_public(unit.standing);
@@ -252,8 +255,9 @@ void unit_judge::decide(unit_evidence unit, const list_status& listed,
     report);
 }
 
-fleet::unit_report unit_judge::judge(backend::row record, std::int64_t now_us,
-                                     bool keeps_history) const {
+fleet::unit_report unit_reporter::judge(backend::row record,
+                                        std::int64_t now_us,
+                                        bool keeps_history) const {
   undo_operator_lapse(record, now_us);
   auto now = to_time(now_us);
   auto entries = history_of(record, now);
@@ -292,7 +296,8 @@ fleet::unit_report unit_judge::judge(backend::row record, std::int64_t now_us,
   return result;
 }
 
-fleet::unit_report unit_judge::judge_absent(const std::string& work_id) const {
+fleet::unit_report
+unit_reporter::judge_absent(const std::string& work_id) const {
   fleet::unit_report result{work_id};
   decide({}, {}, to_time(all_.now_us), {}, result);
   return result;

@@ -27,10 +27,10 @@ inline bool is_trouble(fleet::unit_condition x) noexcept {
 
 /// Derives the condition of each unit from its record, the running pools
 /// (members) and the operators' requests, such as pauses.
-class unit_judge {
+class unit_reporter {
 public:
-  /// `all` must outlive the judge.
-  explicit unit_judge(const fleet::view& all);
+  /// `all` must outlive the reporter.
+  explicit unit_reporter(const fleet::view& all);
 
   /// Judges a row that was listed with details and history at `now_us`. If the
   /// row has its state, the progress is also read from that.
