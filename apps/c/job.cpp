@@ -58,13 +58,13 @@ std::unique_ptr<blocking::open_job> open_job_of(client_state& owner,
                                                 const std::stop_token& stop) {
   auto spec = internal::resolve(request_of(terms),
                                 internal::to_time(system_store_clock()()));
+  if (terms.lock == 0 && terms.shared == 0)
+    return blocking::open_run::start(owner.leases, work_id, std::move(spec),
+                                     stop, grace_of(terms),
+                                     log_waits(owner.log));
   if (!spec)
     refuse(spec.error().detail, spec.error().code);
   auto is_reader = spec->is<internal::held_as::reader>();
-  if (!is_reader && !spec->is<internal::held_as::lock>())
-    return blocking::open_run::start(owner.leases, work_id, std::move(*spec),
-                                     stop, grace_of(terms),
-                                     log_waits(owner.log));
   const auto& wait = spec->wait;
   return blocking::open_lock(blocking::open_run::host_of(owner.leases), work_id,
                              {owner.ttl, wait.waits_at_all(), wait.poll,

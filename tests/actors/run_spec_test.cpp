@@ -162,6 +162,15 @@ BOOST_FIXTURE_TEST_CASE(dry_runs_and_locks_write_nothing, half_done) {
   }
 }
 
+BOOST_FIXTURE_TEST_CASE(a_shard_notes_no_start_as_a_leader_does, half_done) {
+  auto step_of = [this](const run_request& request) {
+    return begin_run(spec_of(request), {}, {tok, found}).value().write;
+  };
+  BOOST_TEST((step_of({.afresh = false}) == run_beginning::note_step::send));
+  BOOST_TEST(
+    (step_of({.pool = pool_times{}}) == run_beginning::note_step::skip));
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 
 } // namespace run_spec_test

@@ -13,6 +13,8 @@
 
 namespace leasehold::blocking {
 
+using leasehold::internal::fallible;
+
 namespace {
 
 struct run_signals : job_signals, std::enable_shared_from_this<run_signals> {
@@ -40,12 +42,18 @@ class run_job final : public open_job {
 public:
   run_job(std::shared_ptr<host> owner,
           const std::shared_ptr<run_signals>& signals, std::string_view work_id,
-          run_spec spec, const std::stop_token& stop, duration grace,
+          fallible<run_spec> spec, const std::stop_token& stop, duration grace,
           open_run::wait_observer on_wait)
     : open_job(*signals), owner_(std::move(owner)), signals_(signals),
-      time_limit_(spec.limits.time.value_or(duration::zero())),
-      is_dry_run_(spec.is_dry_run()), stop_(stop) {
+      stop_(stop) {
     caf_scope scope;
+    if (!spec) {
+      const auto& why = spec.error();
+      handoff_->answer(leasehold::internal::failed_run(why.code, why.detail));
+      return;
+    }
+    time_limit_ = spec->limits.time.value_or(duration::zero());
+    is_dry_run_ = spec->is_dry_run();
     run_policy policy{.reads_wishes_first = true,
                       .waits_out_outages = true,
                       .explains_losses = true,
@@ -54,7 +62,7 @@ public:
     leasehold::internal::foreign_work rules{
       grace, std::bind_front(&run_signals::reach_time_limit, signals_)};
     runner_ = handoff_->start(
-      *owner_, work_id, std::move(spec),
+      *owner_, work_id, std::move(*spec),
       leasehold::internal::longest_release_wait,
       leasehold::internal::max_duration, std::move(policy),
       std::bind_front(&run_signals::follow, signals_), std::move(rules));
@@ -73,7 +81,8 @@ public:
   ~run_job() override {
     caf_scope scope;
     handoff_->finish(std::nullopt);
-    caf::anon_send_exit(runner_, caf::exit_reason::kill);
+    if (runner_)
+      caf::anon_send_exit(runner_, caf::exit_reason::kill);
   }
 
   std::stop_token decided() const noexcept override {
@@ -270,8 +279,8 @@ private:
   std::shared_ptr<rendezvous> handoff_ = std::make_shared<rendezvous>();
   const std::shared_ptr<run_signals> signals_;
   runner_actor runner_;
-  const duration time_limit_;
-  const bool is_dry_run_;
+  duration time_limit_{0};
+  bool is_dry_run_ = false;
   const std::stop_token stop_;
   std::stop_source finishing_;
   std::once_flag beginning_;
@@ -288,9 +297,9 @@ private:
 } // namespace
 
 std::unique_ptr<open_job>
-open_run::start(client& leases, std::string_view work_id, run_spec spec,
-                const std::stop_token& stop, duration grace,
-                wait_observer on_wait) {
+open_run::start(client& leases, std::string_view work_id,
+                fallible<run_spec> spec, const std::stop_token& stop,
+                duration grace, wait_observer on_wait) {
   return std::make_unique<run_job>(
     leases.impl_, std::make_shared<run_signals>(), work_id, std::move(spec),
     stop, grace, std::move(on_wait));

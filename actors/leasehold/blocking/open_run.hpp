@@ -22,12 +22,12 @@ struct open_run {
 
   /// Asks for the lease, and returns at once. `grace`, the time that the work
   /// gets to stop, applies only once the run has exceeded its time limit. A dry
-  /// run is released as unused, however it ends.
-  static std::unique_ptr<open_job> start(client& leases,
-                                         std::string_view work_id,
-                                         leasehold::internal::run_spec spec,
-                                         const std::stop_token& stop,
-                                         duration grace, wait_observer on_wait);
+  /// run is released as unused, however it ends. A failure in `spec` is that of
+  /// `begin`.
+  static std::unique_ptr<open_job>
+  start(client& leases, std::string_view work_id,
+        leasehold::internal::fallible<leasehold::internal::run_spec> spec,
+        const std::stop_token& stop, duration grace, wait_observer on_wait);
 
   /// The actors of a client, for `open_lock`.
   static std::shared_ptr<host> host_of(client& leases);

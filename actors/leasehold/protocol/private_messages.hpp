@@ -58,8 +58,9 @@ struct slot_go {
   std::shared_ptr<semaphore_place> place{};
 };
 
-/// To a RUNNER: a run_work whose options are resolved. RUNNER to SLOT: one
-/// attempt of such a call, then end.
+/// To a RUNNER: a run_work whose options are resolved. If they name a time, the
+/// RUNNER must obey wishes. RUNNER to SLOT: one attempt of such a call, then
+/// end.
 struct run_once {
   std::string work_id;
   std::shared_ptr<const run_spec> spec;

@@ -99,7 +99,7 @@ fallible<when::named_time> checked_time(const run_request& x, store_time due,
       || due > to_time(fleet::latest_alarm_us))
     return invalid_request(
       formatted("due_us {} cannot be used; it needs a time "
-                "after 1970, obeys_wishes, and no places",
+                "after 1970, and obeys_wishes",
                 to_us(due)));
   when::named_time result{std::chrono::floor<seconds>(due), is_date, x.again};
   if (auto length = if_positive(x.at_most_every))
@@ -193,17 +193,18 @@ wait_rule::extent extent_of(const run_request& x, const run_spec& spec) {
 fallible<run_spec> resolve(const run_request& request, store_time now) {
   if (auto checked = check_exclusions(request); !checked)
     return std::unexpected{std::move(checked.error())};
-  run_spec spec{.owner = request.owner,
-                .hold = hold_kind_of(request),
-                .limits
-                = {if_positive(request.time_limit),
-                   if_positive(request.progress_within),
-                   if_positive(std::min(request.late_after, max_duration))}};
+  run_spec spec{
+    .owner = request.owner,
+    .hold = hold_kind_of(request),
+    .limits
+    = {.time = if_positive(request.time_limit),
+       .progress_within = if_positive(request.progress_within),
+       .late_after = if_positive(std::min(request.late_after, max_duration))}};
   if (auto timed = set_cadence(spec, request, now); !timed)
     return std::unexpected{std::move(timed.error())};
   spec.state = {state_choice_of(request, spec), request.discard};
-  spec.wait = {extent_of(request, spec), request.poll, request.timeout,
-               request.nested};
+  spec.wait
+    = {extent_of(request, spec), request.poll, request.timeout, request.nested};
   spec.is_in_pool = request.pool.has_value();
   if (request.pool)
     spec.pauses = {rerun_in_force(request.pool->rerun), request.pool->backoff};

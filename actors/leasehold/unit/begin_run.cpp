@@ -79,14 +79,15 @@ unit_standing standing_before(const run_note& note, const granted_run& grant) {
 }
 
 /// Whether a later holder needs the standing, to count a crash of this run.
-bool must_note_standing(const unit_standing& before, const granted_run& grant,
-                        bool has_state) {
+bool must_note_standing(const unit_standing& before, const run_spec& spec,
+                        const granted_run& grant, bool has_state) {
   if (before != unit_standing{})
     return true;
   if (const auto* policy = grant.policy)
     return policy->attempts != 0 || policy->quarantine_after != 0;
   // An election counts no failures, but the digest shows when it has recovered.
-  return has_state && grant.found.exit == exit_mode::abandoned
+  return !spec.is_in_pool && has_state
+         && grant.found.exit == exit_mode::abandoned
          && grant.found.reason == release_reason::none;
 }
 
@@ -105,7 +106,7 @@ void set_note(run_beginning& run, const run_spec& spec,
   note.standing.reset();
   auto has_state
     = grant.found.state && run.state == run_beginning::state_step::keep;
-  if (must_note_standing(before, grant, has_state)) {
+  if (must_note_standing(before, spec, grant, has_state)) {
     note.attempt = spec.is_in_pool ? before.attempts + 1 : 0;
     before.is_open = true;
     before.state

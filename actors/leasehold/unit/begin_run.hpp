@@ -34,7 +34,7 @@ struct granted_run {
   const prior& found;
   /// The name of the pool; empty for a single run.
   std::string_view pool = {};
-  /// Null if failures are not counted, as in an election.
+  /// Null if failures are not counted, as in an election and for shards.
   const failure_policy* policy = nullptr;
   /// The standing after the holder's own last run, if that has failed.
   const unit_standing* after_failure = nullptr;

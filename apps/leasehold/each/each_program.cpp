@@ -245,7 +245,6 @@ private:
     = std::async(std::launch::deferred, settings_.nested_store);
   const backend::store_source& source_;
   const std::size_t jobs_;
-  /// 0 with --once.
   const internal::run_spec_ptr first_try_ = spec_of_lines(settings_, false);
   const internal::run_spec_ptr waiting_ = spec_of_lines(settings_, true);
 

@@ -77,6 +77,21 @@ BOOST_AUTO_TEST_CASE(a_night_resumes_only_itself_and_succeeds_once) {
   BOOST_TEST(ok(acquire("night", terms)));
 }
 
+BOOST_AUTO_TEST_CASE(the_grant_says_what_the_terms_imply) {
+  BOOST_TEST(grant->afresh == 0);
+  BOOST_REQUIRE(ok(acquire("import", with(&leasehold_terms::once, 1))));
+  BOOST_TEST(grant->afresh == 1);
+}
+
+BOOST_AUTO_TEST_CASE(the_await_reports_terms_that_exclude_each_other) {
+  auto terms = with(&leasehold_terms::once, 1);
+  terms.every = "day";
+  BOOST_REQUIRE(
+    ok(leasehold_request(client, "import", &terms, &jobs.emplace_back())));
+  BOOST_TEST(gives(leasehold_await(jobs.back(), &grant),
+                   LEASEHOLD_INVALID_ARGUMENT, "exclude each other"));
+}
+
 BOOST_AUTO_TEST_CASE(a_held_lease_is_refused_and_leaves_no_job) {
   BOOST_TEST(gives(acquire("work"), LEASEHOLD_LEASE_HELD, "work"));
   BOOST_TEST((!job && !grant));
