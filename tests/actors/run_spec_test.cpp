@@ -152,6 +152,12 @@ BOOST_FIXTURE_TEST_CASE(the_next_night_needs_a_choice, half_done) {
   BOOST_TEST((decode_ledger(got.ledger).origin.due == next));
 }
 
+BOOST_FIXTURE_TEST_CASE(work_is_stale_only_after_its_gap, half_done) {
+  BOOST_TEST(!begin({.at_most_every = 36h}).has_value());
+  BOOST_TEST(begin({.at_most_every = 37h}).has_value());
+  BOOST_TEST(begin({.at_most_every = duration::max()}).has_value());
+}
+
 BOOST_FIXTURE_TEST_CASE(dry_runs_and_locks_write_nothing, half_done) {
   for (const auto& request :
        {run_request{.afresh = true, .dry_run = true}, {.lock = true}}) {

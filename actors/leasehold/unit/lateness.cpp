@@ -135,7 +135,7 @@ success_time timely_success(const unit_evidence& unit, duration limit) {
     } else if (run.due && is_old_night(*run.due, run.began, limit)) {
       has_made_up = true;
       made_up = later_of(made_up, run.due);
-    } else if (has_made_up && run.began > made_up) {
+    } else if (has_made_up && unless_epoch(run.began) > made_up) {
       return {run.began, run.ended, run.due};
     } else {
       // With `history=off`, the record may know of a later success.

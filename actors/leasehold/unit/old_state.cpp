@@ -95,7 +95,8 @@ state_kind kind_of(const state_case& x) {
     return state_kind::own;
   if (from.since < (x.due ? x.due : x.round_ended))
     return state_kind::earlier;
-  auto is_stale = !x.due && x.min_gap && *from.since + *x.min_gap <= x.now;
+  auto is_stale
+    = !x.due && x.min_gap && x.now && *x.now - *from.since >= *x.min_gap;
   return is_stale ? state_kind::stale : state_kind::own;
 }
 
