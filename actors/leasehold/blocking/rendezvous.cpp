@@ -24,8 +24,8 @@ rendezvous::start(host& owner, std::string_view work_id, run_spec spec,
     return self->offer(sys, std::move(job));
   };
   runner_options setup{owner.lease(),
-                       leasehold::internal::awaited(std::move(work)), cleanup,
-                       grace, owner.random};
+                       leasehold::internal::awaited_by_owner(std::move(work)),
+                       cleanup, grace, owner.random};
   setup.policy = std::move(policy);
   setup.policy.repeat = [self](auto&, const run_report& got, bool) {
     self->answer(got);

@@ -221,7 +221,7 @@ result<pool_outcome> client::run_pool(std::vector<std::string> work_ids,
   if (options.finish <= duration::zero())
     shared->stop = options.stop;
   if (shared->fn)
-    real.work = actors::awaited(
+    real.work = actors::awaited_by_owner(
       actors::run_function(std::bind_front(&pool_function::call, shared)));
   real.timing = {options.idle,    options.rerun, options.backoff,
                  options.cleanup, options.grace, options.finish};

@@ -42,7 +42,7 @@ worker_factory internal::flag_if_stuck(stuck_flag flag, worker_factory work) {
   };
 }
 
-worker_factory internal::awaited(worker_factory work) {
+worker_factory internal::awaited_by_owner(worker_factory work) {
   return [work = std::move(work)](caf::actor_system& sys, assignment job) {
     job.control->family().is_awaited = true;
     return work(sys, std::move(job));

@@ -28,7 +28,7 @@ inline caf::exit_reason lease_exit(bool is_hurried, const stuck_flag& flag) {
 
 /// Wraps `work` for an owner that cannot return before its work has; see
 /// worker_family::is_awaited.
-worker_factory awaited(worker_factory work);
+worker_factory awaited_by_owner(worker_factory work);
 
 /// Records that a run is stuck, until its worker and all children have ended.
 void note_stuck_work(const caf::actor_system& sys, const std::string& work_id,
