@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/process/checkpoint/checkpoint_client.hpp"
+#include "leasehold/process/checkpoint/checkpoint_server.hpp"
 #include "leasehold/process/task_thread.hpp"
 
 #include "process_support.hpp"
@@ -375,6 +376,17 @@ BOOST_AUTO_TEST_CASE(tasks_of_several_owners_take_turns) {
   begin.set_value();
   end.get_future().wait();
   BOOST_TEST(order == "ababa");
+}
+
+BOOST_AUTO_TEST_CASE(a_socket_appears_only_when_it_listens) {
+  auto name = folder.file("late.sock");
+  auto made = socket_file::listen(name, [&](const std::string& provisional) {
+    BOOST_TEST(!std::filesystem::exists(name));
+    const peer early{provisional};
+    return true;
+  });
+  BOOST_TEST(static_cast<bool>(made));
+  BOOST_TEST(std::filesystem::is_socket(name));
 }
 
 BOOST_AUTO_TEST_CASE(what_a_cleaner_removes_is_made_again) {

@@ -12,6 +12,7 @@
 #include <array>
 #include <atomic>
 #include <cerrno>
+#include <cstdio>
 
 using namespace std::chrono_literals;
 
@@ -87,9 +88,15 @@ bool socket_file::is_there() const noexcept {
   return id_ && file_id::of(path_) == id_;
 }
 
-socket_file socket_file::listen(std::string path) {
+socket_file
+socket_file::listen(std::string path,
+                    const std::function<bool(const std::string&)>& prepare) {
+  // A client that finds a socket which does not listen yet concludes that its
+  // run is over. The provisional path is no longer, since a path has a limit.
+  auto provisional = path;
+  provisional.back() = '~';
   socket_file result;
-  auto address = internal::socket_address::of_file(path);
+  auto address = internal::socket_address::of_file(provisional);
   if (!address)
     return result;
   auto fd = above_stdio(address->open());
@@ -97,12 +104,15 @@ socket_file socket_file::listen(std::string path) {
   if (!fd || ::fchmod(fd.get(), 0600) != 0
       || ::bind(fd.get(), address->get(), address->size) != 0)
     return result;
-  result.id_ = file_id::of(path);
-  result.path_ = std::move(path);
+  result.id_ = file_id::of(provisional);
+  result.path_ = provisional;
   result.fd_ = std::move(fd);
-  if (::chmod(result.path_.c_str(), 0600) != 0
-      || ::listen(result.fd_.get(), static_cast<int>(max_connections)) != 0)
+  if (::chmod(provisional.c_str(), 0600) != 0
+      || ::listen(result.fd_.get(), static_cast<int>(max_connections)) != 0
+      || !prepare(provisional)
+      || ::rename(provisional.c_str(), path.c_str()) != 0)
     return {};
+  result.path_ = std::move(path);
   return result;
 }
 

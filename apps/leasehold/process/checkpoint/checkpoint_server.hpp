@@ -30,8 +30,12 @@ public:
   socket_file& operator=(socket_file&& other) noexcept;
   ~socket_file();
 
-  /// Any thread. Empty with errno set on failure.
-  static socket_file listen(std::string path);
+  /// The file appears at `path` only when the socket listens, and `prepare` has
+  /// succeeded with the file's provisional path. Any thread. Empty with errno
+  /// set on failure.
+  static socket_file
+  listen(std::string path,
+         const std::function<bool(const std::string&)>& prepare);
 
   /// Sets the function that `renewed` calls.
   void renew_by(renewal how) {

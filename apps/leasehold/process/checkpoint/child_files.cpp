@@ -39,10 +39,8 @@ child_files::~child_files() {
 }
 
 socket_file child_files::make_socket() const {
-  auto result = socket_file::listen(socket_path_);
-  if (result && !give_to_user(socket_path_))
-    return {};
-  return result;
+  return socket_file::listen(
+    socket_path_, [this](const auto& path) { return give_to_user(path); });
 }
 
 bool child_files::make_state(std::string_view bytes) {
