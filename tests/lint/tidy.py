@@ -96,14 +96,17 @@ def units(build, files):
     build never compiles."""
     left = set(files)
     built = list(compiled(build))
+    all_sources = {x for sources, _ in built for x in sources}
     result = []
     for sources, flags in built:
-        # Headers are checked with the target of their folder, except under
-        # tests/. A folder there has several targets, and headers that are only
-        # fragments.
+        # Headers are checked with their source file, or else with the target
+        # of their folder, except under tests/. A folder there has several
+        # targets, and headers that are only fragments.
         folders = {x.parent for x in sources if TESTS not in x.parents}
+        elsewhere = all_sources - set(sources)
         chosen = sorted(x for x in left if x in sources
-                        or x.suffix == ".hpp" and x.parent in folders)
+                        or x.suffix == ".hpp" and x.parent in folders
+                        and x.with_suffix(".cpp") not in elsewhere)
         if chosen:
             left -= set(chosen)
             result.append((chosen, flags))

@@ -92,6 +92,8 @@ add_scene(table 2 4 --scene table)
 add_scene(crowd 0 2 --scene crowd)
 # Here an exiting process repeats an acquire just before the end of an outage.
 add_simulation(ordinary.late_repeat simulate --scene ordinary --seeds 450458240-450458240)
+# Here the release after a handover meets a store that stalls.
+add_simulation(ordinary.stalled_release simulate --scene ordinary --seeds 664-664)
 # In these two, the store's clock goes back while a failed night has attempts left.
 add_simulation(due.stale_failure simulate --scene due --seeds 382796770-382796770)
 add_simulation(due.stale_retry simulate --scene due --seeds 382796972-382796972)

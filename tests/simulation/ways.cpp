@@ -262,7 +262,8 @@ protected:
       = desk_->now() - 5 * second >= desk_->ended_at
         && (is_outage(code) || code == ec::deadline_exceeded
             || (code == ec::cancelled
-                && detail_of(why).starts_with("unavailable")));
+                && (detail_of(why).starts_with("unavailable")
+                    || detail_of(why).starts_with("unknown_outcome"))));
     desk_->complain(is_cleanup_over ? "cleanup" : "request", render(why));
   }
 

@@ -40,7 +40,7 @@ rendezvous::start(host& owner, std::string_view work_id, run_spec spec,
   post_anon(runner, leasehold::internal::run_once{
                       std::string{work_id},
                       std::make_shared<run_spec>(std::move(spec))});
-  return runner_actor{std::move(runner)};
+  return runner_actor{runner};
 }
 
 caf::actor rendezvous::offer(caf::actor_system& sys, assignment job) {

@@ -23,7 +23,7 @@ struct pool_times {
 /// The options of a run as they were given. An interface only copies its own
 /// into this, and draws no conclusions. A field that has the name of a public
 /// option means what that does, and zero or less means that it was not given.
-struct run_request {
+struct run_request { // NOLINT(*.Padding): its fields are ordered by subject.
   run_owner owner = run_owner::caller;
   /// The options come from a command line.
   bool is_from_shell = false;

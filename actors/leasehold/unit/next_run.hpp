@@ -25,7 +25,7 @@ struct run_rules {
 };
 
 /// The inputs of `plan_run` that concern one unit.
-struct unit_facts {
+struct unit_facts { // NOLINT(*.Padding): its fields are ordered by source.
   std::string_view work_id;
   store_time now = {};
 
