@@ -290,7 +290,7 @@ void checkpoint_server::on_event(std::uint64_t id, std::uint32_t events) {
 }
 
 void checkpoint_server::read_some(connection& peer) {
-  std::array<char, 64 * 1024> block;
+  std::array<char, std::size_t{64} * 1024> block;
   auto n = ::recv(peer.fd.get(), block.data(), block.size(), 0);
   if (n < 0) {
     if (errno != EAGAIN && errno != EINTR)
