@@ -21,7 +21,7 @@ import tidy
 BASE = "c1ef09b"
 
 #: A commit on which clang-tidy has passed all new files.
-ALL_PASSED = "07a4d9ec"
+ALL_PASSED = "3f7c6ba2"
 
 #: If this file has changed, no earlier result says anything.
 CHECKS = ".clang-tidy"
