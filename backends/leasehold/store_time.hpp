@@ -18,10 +18,16 @@ constexpr store_time to_time(std::int64_t epoch_us) noexcept {
   return store_time{duration{epoch_us}};
 }
 
+/// Reads a field in which zero stands for no value.
+template <class T>
+constexpr std::optional<T> if_set(T x) {
+  return x == T{} ? std::nullopt : std::optional{x};
+}
+
 /// Reads a field in which 0 stands for no time.
 constexpr std::optional<store_time>
 time_if_set(std::int64_t epoch_us) noexcept {
-  return epoch_us == 0 ? std::nullopt : std::optional{to_time(epoch_us)};
+  return if_set(to_time(epoch_us));
 }
 
 constexpr std::int64_t to_us(store_time x) noexcept {

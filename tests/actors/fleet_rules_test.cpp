@@ -2,7 +2,7 @@
 #include "leasehold/backend/memory.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/row_finder.hpp"
-#include "leasehold/member/shares.hpp"
+#include "leasehold/member/which_member.hpp"
 #include "leasehold/random.hpp"
 
 #include <boost/test/unit_test.hpp>

@@ -11,7 +11,7 @@
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/roster.hpp"
 #include "leasehold/fleet/view_reading.hpp"
-#include "leasehold/member/shares.hpp"
+#include "leasehold/member/which_member.hpp"
 #include "leasehold/network/client.hpp"
 #include "leasehold/network/connect.hpp"
 #include "leasehold/network/dialer.hpp"

@@ -96,7 +96,7 @@ BUGS = {
         "queue{.urgent = true}",
         "queue{.urgent = !BUG}"),
     "surplus_is_kept": (
-        "actors/leasehold/member/shares.cpp",
+        "actors/leasehold/member/which_member.cpp",
         "if (self.held <= own.share)",
         "if (BUG || self.held <= own.share)"),
     "units_move_for_ever": (

@@ -48,8 +48,7 @@ public:
       stop_(stop) {
     caf_scope scope;
     if (!spec) {
-      const auto& why = spec.error();
-      handoff_->answer(leasehold::internal::failed_run(why.code, why.detail));
+      handoff_->answer(leasehold::internal::failed_run(spec.error()));
       return;
     }
     time_limit_ = spec->limits.time.value_or(duration::zero());

@@ -87,7 +87,7 @@ run_report run_here(host& owner, std::string_view work_id,
   request.nested = owner.holds->has(name);
   auto spec = actors::resolve(request, actors::to_time(system_store_clock()()));
   if (!spec)
-    return actors::failed_run(spec.error().code, spec.error().detail);
+    return actors::failed_run(spec.error());
   auto runner = handoff->start(owner, work_id, std::move(*spec),
                                options.cleanup, options.grace);
   // Kill the `runner` actor on return, which also ends a run that is still

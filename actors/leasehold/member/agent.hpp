@@ -5,7 +5,7 @@
 #include "leasehold/member/free_unit_scan.hpp"
 #include "leasehold/member/membership.hpp"
 #include "leasehold/member/removals.hpp"
-#include "leasehold/member/shares.hpp"
+#include "leasehold/member/which_member.hpp"
 
 #include <optional>
 #include <set>

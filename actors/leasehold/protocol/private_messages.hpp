@@ -7,6 +7,7 @@
 #include "leasehold/duration.hpp"
 #include "leasehold/error.hpp"
 #include "leasehold/exit_mode.hpp"
+#include "leasehold/failure.hpp"
 #include "leasehold/fleet/look_messages.hpp"
 #include "leasehold/protocol/call_repeats.hpp"
 #include "leasehold/run_note.hpp"
@@ -198,8 +199,12 @@ struct run_report {
 };
 
 /// The report of a run that failed without a token to report.
-inline run_report failed_run(ec code, std::string detail, ec also = ec::none) {
-  return {token{}, code, also, std::move(detail)};
+inline run_report failed_run(failure why) {
+  return {token{}, why.code, why.also, std::move(why.detail)};
+}
+
+inline run_report failed_run(ec code, std::string detail) {
+  return failed_run({code, ec::none, std::move(detail)});
 }
 
 inline run_report stopped_before_start() {

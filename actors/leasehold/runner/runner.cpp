@@ -322,7 +322,7 @@ private:
     auto& named = *x.spec.named_time();
     auto got = internal::read_date(named.due, all, record);
     if (!got)
-      return end_run(x, failed_run(got.error().code, got.error().detail));
+      return end_run(x, failed_run(got.error()));
     named.due = *got;
     named.is_date = false;
     prepare(x, time_left(x));
@@ -336,7 +336,7 @@ private:
               [this, id = x.id, fn = std::move(then)](backend::listing& got) {
                 auto* own = call_in(call_stage::reading, id);
                 if (own != nullptr && got.code != ec::none)
-                  on_report(*own, failed_run(got.code, got.detail, got.also));
+                  on_report(*own, failed_run(to_failure(got)));
                 else if (own != nullptr)
                   fn(*own, got);
               });
@@ -347,10 +347,8 @@ private:
   void decide(call& x) {
     if (x.is_stopped)
       return end_run(x, stopped_before_start());
-    if (policy_.reads_wishes_first && poller_->failure().code != ec::none) {
-      auto& why = poller_->failure();
-      return on_report(x, failed_run(why.code, why.detail, why.also));
-    }
+    if (policy_.reads_wishes_first && poller_->failure().code != ec::none)
+      return on_report(x, failed_run(to_failure(poller_->failure())));
     const auto* cause = obstacle_to(x);
     if (cause == nullptr)
       return attempt(x, time_left(x));

@@ -130,7 +130,7 @@ slot::failure_count slot::count_failure(std::uint32_t state) const {
     clear_failures(standing.counts);
   auto own = spec();
   standing.counts.pause
-    = backoff_after(standing.counts.failures, own->pauses.backoff, x.policy);
+    = backoff_after(standing.counts.failures, own->pauses().backoff, x.policy);
   if (note.detail.empty())
     note.detail = result.detail.empty() ? std::string{explain(result.code)}
                                         : result.detail;
@@ -171,7 +171,7 @@ void slot::keep_failure(const token& tok, const failure_count& count) {
   if (failed_->is_quarantined)
     failed_->pause = max_duration;
   else if (count.gives_up && !own->has_schedule())
-    failed_->pause = std::max(own->pauses.rerun, own->pauses.backoff);
+    failed_->pause = std::max(own->pauses().rerun, own->pauses().backoff);
 }
 
 } // namespace leasehold::internal

@@ -44,7 +44,7 @@ void slot::begin_attempt(const slot_start& start) {
                  options_->failures ? &x.policy : nullptr, failed_.get()});
   if (!how)
     return step(unit_events::give_back{how.error().code},
-                failed_run(how.error().code, std::move(how.error().detail)));
+                failed_run(std::move(how.error())));
   if (how->state != run_beginning::state_step::clear)
     return note_start(std::move(*how));
   // Clear the old checkpoint before the start is written, because that says

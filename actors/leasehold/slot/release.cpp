@@ -188,7 +188,7 @@ void slot::settle() {
     unit_events::released{verdict.result, verdict.recorded, verdict.has_obeyed},
     {tok, verdict.result, verdict.also, detail, verdict.recorded, verdict.lost,
      verdict.work, verdict.reason},
-    due_.at_us != 0 ? std::nullopt : std::optional{spec()->pauses.rerun});
+    due_.at_us != 0 ? std::nullopt : std::optional{spec()->pauses().rerun});
 }
 
 } // namespace leasehold::internal

@@ -201,7 +201,7 @@ void slot::on_refusal(const caf::error& why) {
   auto code = code_of(why);
   auto cause = single_ && state_.is_recalled() && code == ec::cancelled
                  ? failed_run(state_.veto, single_->recall)
-                 : failed_run(code, detail_of(why), also_of(why));
+                 : failed_run({code, also_of(why), detail_of(why)});
   step(unit_events::refused{code}, cause, due_in(why));
 }
 
@@ -466,7 +466,7 @@ duration slot::answer_limit() const {
 void slot::back_off(const run_report& cause) {
   auto is_counted = failed_ && !cause.tok.empty();
   auto own = spec();
-  auto pause = is_counted ? failed_->pause : own->pauses.backoff;
+  auto pause = is_counted ? failed_->pause : own->pauses().backoff;
   // The backoff of a scheduled unit is long by default. After an outage of
   // the store, the run is still due, so retry sooner than that.
   if (!is_counted && is_outage(cause.code) && own->has_schedule())
@@ -505,7 +505,8 @@ void slot::rest(std::optional<duration> time) {
   // If the pool coordinates with other processes (`admission_`), randomize only
   // the last seconds of the sleep. All of them then wake at nearly the same
   // time, and each can take over from the one that gets the unit.
-  auto base = admission_ ? std::min<duration>(spec()->pauses.rerun, 5s) : pause;
+  auto base
+    = admission_ ? std::min<duration>(spec()->pauses().rerun, 5s) : pause;
   sleep(pause - base + jittered(base, options_->random->fraction()));
 }
 

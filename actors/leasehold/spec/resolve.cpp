@@ -205,9 +205,8 @@ fallible<run_spec> resolve(const run_request& request, store_time now) {
   spec.state = {state_choice_of(request, spec), request.discard};
   spec.wait
     = {extent_of(request, spec), request.poll, request.timeout, request.nested};
-  spec.is_in_pool = request.pool.has_value();
   if (request.pool)
-    spec.pauses = {rerun_in_force(request.pool->rerun), request.pool->backoff};
+    spec.pool = {rerun_in_force(request.pool->rerun), request.pool->backoff};
   return spec;
 }
 

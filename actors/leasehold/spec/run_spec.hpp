@@ -179,9 +179,8 @@ struct run_spec {
   hold_kind hold = {};
   wait_rule wait = {};
   run_limits limits = {};
-  bool is_in_pool = false;
-  /// A single run has none.
-  pool_pauses pauses = {};
+  /// Absent for a single run.
+  std::optional<pool_pauses> pool = {};
   /// Writes a choice as a line for a shell. If null, it is written as code.
   std::function<std::string(const state_choice&)> spell = {};
 
@@ -193,6 +192,11 @@ struct run_spec {
   template <class Kind>
   bool is() const {
     return std::holds_alternative<Kind>(hold);
+  }
+
+  /// Both pauses are zero for a single run.
+  pool_pauses pauses() const {
+    return pool.value_or({});
   }
 
   /// The time that the caller has named, also by its period; or null.

@@ -28,7 +28,7 @@ std::optional<store_time> inherited_due(const run_spec& spec,
                                         const state_origin& from) {
   if (spec.state.resumes_any() || spec.has_schedule() || !plan.past)
     return std::nullopt;
-  if (spec.is_in_pool)
+  if (spec.pool)
     return from.due;
   const auto& times = plan.past->standing.due;
   return times.is_named || !times.owed ? plan.past->due_of_state()
@@ -86,8 +86,7 @@ bool must_note_standing(const unit_standing& before, const run_spec& spec,
   if (const auto* policy = grant.policy)
     return policy->attempts != 0 || policy->quarantine_after != 0;
   // An election counts no failures, but the digest shows when it has recovered.
-  return !spec.is_in_pool && has_state
-         && grant.found.exit == exit_mode::abandoned
+  return !spec.pool && has_state && grant.found.exit == exit_mode::abandoned
          && grant.found.reason == release_reason::none;
 }
 
@@ -97,17 +96,17 @@ void set_note(run_beginning& run, const run_spec& spec,
   using enum run_beginning::note_step;
   auto& note = run.note;
   note.is_afresh = spec.state.is_afresh();
-  if (spec.is_in_pool) {
+  if (spec.pool) {
     note.pool = grant.pool;
     note.late_after = spec.limits.late_after.value_or(duration::zero());
-    note.rerun = spec.has_schedule() ? duration::zero() : spec.pauses.rerun;
+    note.rerun = spec.has_schedule() ? duration::zero() : spec.pool->rerun;
   }
   auto before = standing_before(note, grant);
   note.standing.reset();
   auto has_state
     = grant.found.state && run.state == run_beginning::state_step::keep;
   if (must_note_standing(before, spec, grant, has_state)) {
-    note.attempt = spec.is_in_pool ? before.attempts + 1 : 0;
+    note.attempt = spec.pool ? before.attempts + 1 : 0;
     before.is_open = true;
     before.state
       = has_state ? state_digest(grant.found.state) : state_digest({});

@@ -9,12 +9,6 @@
 
 namespace leasehold::internal {
 
-/// Reads a field in which zero stands for no value.
-template <class T>
-constexpr std::optional<T> if_set(T x) {
-  return x == T{} ? std::nullopt : std::optional{x};
-}
-
 standing to_standing(const unit_standing& x);
 
 unit_standing to_public(const standing& x);

@@ -97,7 +97,7 @@ void settle(standing& x, scheduled_time time) {
 
 void settle_missed(standing& x, scheduled_time time) {
   settle(x, time);
-  x.due.missed = unless_epoch(time.due);
+  x.due.missed = if_set(time.due);
 }
 
 void settle_success(standing& x, const history_entry& run) {
@@ -121,7 +121,7 @@ void settle_success(standing& x, const history_entry& run) {
 }
 
 void reopen(due_times& x, scheduled_time time) {
-  x.owed = unless_epoch(time.due);
+  x.owed = if_set(time.due);
   const store_time before = time.due - std::chrono::seconds{1};
   for (auto [first, last] : std::exchange(x.settled, {})) {
     if (first < time.due)

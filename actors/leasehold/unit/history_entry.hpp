@@ -87,9 +87,4 @@ struct last_success {
   std::optional<store_time> ended = {};
 };
 
-/// Returns nothing for the epoch, which stands for a time that a store lacks.
-constexpr std::optional<store_time> unless_epoch(store_time x) {
-  return x == store_time{} ? std::nullopt : std::optional{x};
-}
-
 } // namespace leasehold::internal

@@ -49,8 +49,7 @@ expected_start start_without_success(const unit_evidence& unit,
   auto limit = expected.late_after ? expected.late_after : expected.period;
   if (!limit || unit.runs.empty())
     return {};
-  return {unless_epoch(unit.runs.back().began),
-          std::max(*limit, least_lateness)};
+  return {if_set(unit.runs.back().began), std::max(*limit, least_lateness)};
 }
 
 expected_start start_after_success(const unit_evidence& unit,
@@ -135,7 +134,7 @@ success_time timely_success(const unit_evidence& unit, duration limit) {
     } else if (run.due && is_old_night(*run.due, run.began, limit)) {
       has_made_up = true;
       made_up = later_of(made_up, run.due);
-    } else if (has_made_up && unless_epoch(run.began) > made_up) {
+    } else if (has_made_up && if_set(run.began) > made_up) {
       return {run.began, run.ended, run.due};
     } else {
       // With `history=off`, the record may know of a later success.

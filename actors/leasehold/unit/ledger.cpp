@@ -95,7 +95,7 @@ std::int64_t number_up_to(std::string_view text, std::int64_t most) {
 /// Reads a time that is stored as a count of `unit`.
 std::optional<store_time> time_in_ledger(std::string_view text, duration unit) {
   auto count = number_up_to(text, ledger_end.time_since_epoch() / unit);
-  return unless_epoch(store_time{count * unit});
+  return if_set(store_time{count * unit});
 }
 
 /// Returns false if a series is damaged.
@@ -123,14 +123,14 @@ bool read_series(std::string_view text, time_set& to) {
 void add_unaccounted(unit_ledger& to, const history_entry& run,
                      bool had_state) {
   auto due = run.due.and_then([](store_time x) {
-    return unless_epoch(std::chrono::floor<std::chrono::seconds>(x));
+    return if_set(std::chrono::floor<std::chrono::seconds>(x));
   });
   auto from = to.origin;
   auto is_other_time = due && due != from.due;
   if (!had_state || from.is_finished || run.has_discarded || is_other_time)
     from = {due};
   if (!from.since)
-    from.since = unless_epoch(run.began);
+    from.since = if_set(run.began);
   to.begin(run.number, from);
   if (is_success(run.ending))
     to.succeed(due, run.state_bytes != 0);

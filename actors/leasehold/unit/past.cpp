@@ -119,7 +119,7 @@ private:
     if (run.note.is_afresh && !run.standing)
       catch_up_due_time(past_, run.began);
     if (count_run(past_.standing, run)) {
-      past_.failed = unless_epoch(run.updated);
+      past_.failed = if_set(run.updated);
       past_.failed_on.push_back(run.holder_id);
     } else {
       end_backoff();
@@ -164,7 +164,7 @@ private:
     const auto& counts = past_.standing.counts;
     if (x.ending == run_ending::skipped) {
       past_.has_spent_state = true;
-      past_.round_ended = unless_epoch(x.began);
+      past_.round_ended = if_set(x.began);
       // The skips of versions before 0.6 keep the attempts.
       if (counts.attempts != 0)
         turn_to(past_.standing, past_.standing.due.owed);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/member/shares.hpp"
+#include "leasehold/member/which_member.hpp"
 
 #include "leasehold/fleet/wishes.hpp"
 
