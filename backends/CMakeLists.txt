@@ -39,9 +39,9 @@ leasehold_unit_flags(leasehold_backends "${LEASEHOLD_HOT_FLAGS}" core)
 leasehold_add_component(schedule
   ABOUT "Cron expressions"
   HEADERS leasehold/schedule.hpp
-  SOURCES leasehold/schedule/due_text.cpp leasehold/schedule/local_zone.cpp
-          leasehold/schedule/period.cpp leasehold/schedule/schedule.cpp
-          leasehold/schedule/zones.cpp
+  SOURCES leasehold/schedule/calendar.cpp leasehold/schedule/due_text.cpp
+          leasehold/schedule/local_zone.cpp leasehold/schedule/same_period.cpp
+          leasehold/schedule/schedule.cpp leasehold/schedule/zones.cpp
   PUBLIC leasehold::backends
   PRIVATE Cctz::cctz)
 

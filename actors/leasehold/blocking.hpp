@@ -273,6 +273,11 @@ struct run_options {
   /// Waits and defaults `afresh` as `every` does. `once` and `every` exclude
   /// each other, `due`, `at_most_every` and `places`.
   bool once = false;
+  /// With `every`: `once` runs the time of the call, after an earlier run that
+  /// was just cut short. `all` first runs each time that was missed, until one
+  /// fails. So one call may start the work several times, and fails if any run
+  /// has. `skip` is only for pools.
+  leasehold::fleet::missed_mode missed = leasehold::fleet::missed_mode::once;
 };
 
 /// A run that succeeded, or that did not start because its work is retired.

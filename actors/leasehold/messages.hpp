@@ -17,6 +17,7 @@
 #include "leasehold/protocol/actor_time.hpp"
 #include "leasehold/protocol/call_repeats.hpp"
 #include "leasehold/run_note.hpp"
+#include "leasehold/schedule.hpp"
 #include "leasehold/token.hpp"
 #include "leasehold/work_result.hpp"
 
@@ -414,6 +415,11 @@ struct run_work {
   /// sweeps keep its record. `once` and `every` exclude each other, `due_us`,
   /// `at_most_every` and `places`.
   bool once = false;
+  /// With `every`: `once` runs the time of the call, after an earlier run that
+  /// was just cut short. `all` first runs each time that was missed, until one
+  /// fails. So one call may start the work several times, and fails if any run
+  /// has. `skip` is only for pools.
+  fleet::missed_mode missed = fleet::missed_mode::once;
 };
 
 /// Stops the runs with this ticket, or all runs if it is 0. Each run is

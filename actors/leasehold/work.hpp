@@ -24,6 +24,8 @@ namespace internal {
 
 struct run_spec;
 
+enum class sequel : std::uint8_t;
+
 } // namespace internal
 
 /// What running work can ask from any thread without a message: must I stop?
@@ -86,6 +88,9 @@ public:
 
   /// What the options of this run amount to. Null for an entity.
   std::shared_ptr<const internal::run_spec> spec;
+
+  /// Whether another run of the same call follows this one.
+  internal::sequel then{};
 
   /// The option of that name, for this run. Only the worker's factory may
   /// change it.

@@ -68,6 +68,9 @@ struct run_info {
   bool is_triggered = false;
   /// The token of the run's place in the pool's semaphore; empty without one.
   token place = {};
+  /// The date of `due_us` in the zone of the schedule, as in "2027-03-01";
+  /// empty without a due time.
+  std::string date = {};
 };
 
 /// Functions that make a work_result. work.hpp declares them in `leasehold`,

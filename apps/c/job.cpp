@@ -26,6 +26,7 @@ internal::run_request request_of(const leasehold_terms& terms) {
   internal::run_request request{
     .owner = internal::run_owner::foreign,
     .every = text("every", terms.every),
+    .cannot_repeat = "an acquire gives one job",
     .once = terms.once != 0,
     .at_most_every = seconds("at_most_every", terms.at_most_every),
     .again = terms.again != 0,

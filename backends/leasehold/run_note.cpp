@@ -42,6 +42,8 @@ void each_note_field(Note& x, F&& f) {
   f("discarded", x.discarded_us);
   f("dry", x.is_dry_run);
   f("stuck", x.is_stuck);
+  f("left", x.given_up_us);
+  f("every", x.every);
   f("standing", x.standing);
   f("pool", x.pool);
   f("by", x.by);
@@ -336,6 +338,7 @@ run_note internal::with_start(run_note note, const run_note& start) {
   note.attempt = start.attempt;
   note.skipped = start.skipped;
   note.skipped_us = start.skipped_us;
+  note.given_up_us = start.given_up_us;
   note.discarded_us = start.discarded_us;
   note.standing = start.standing;
   note.is_afresh = start.is_afresh;

@@ -226,6 +226,11 @@ struct run_note {
   bool is_dry_run = false;
   /// Whether the run was asked to stop, and has outlasted its grace period.
   bool is_stuck = false;
+  /// An earlier due time that had been begun, and gets no further run. It is
+  /// also the first of `skipped`.
+  std::int64_t given_up_us = 0;
+  /// The length of the run's period, if `every` has chosen `late_after`.
+  duration every{0};
 
   friend bool operator==(const run_note&, const run_note&) = default;
 };

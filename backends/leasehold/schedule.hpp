@@ -11,6 +11,22 @@
 
 namespace leasehold::fleet {
 
+/// How to treat due times at which a unit could not start.
+enum class missed_mode : std::uint8_t {
+  /// One run makes up for all missed due times.
+  once,
+  skip,
+  /// Each missed time gets its run, oldest first. A time that fails holds back
+  /// the later ones, until it succeeds or is given up.
+  all,
+};
+
+std::string to_string(missed_mode x);
+
+bool from_string(std::string_view name, missed_mode& x);
+
+bool from_integer(std::uint8_t raw, missed_mode& x);
+
 /// A cron expression in a time zone. A value: cheap to copy, and thread-safe.
 /// Times are microseconds since the Unix epoch.
 ///

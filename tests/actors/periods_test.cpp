@@ -3,7 +3,6 @@
 // The options `every` and `once`.
 #include "leasehold/runner/runner.hpp"
 #include "leasehold/schedule/due_text.hpp"
-#include "leasehold/schedule/period.hpp"
 
 #include "support/failure_world.hpp"
 
@@ -31,11 +30,12 @@ struct local_zone {
 
 std::string period_text(const char* zone, const char* every, const char* now) {
   const local_zone here{zone};
-  auto got = internal::period_at(every, internal::parse_due(now).value());
+  auto got = internal::resolve(
+    {.every = every}, internal::to_time(internal::parse_due(now).value()));
   if (!got)
     return got.error().detail;
-  return internal::due_text(got->due_us) + ' '
-         + std::to_string(got->late_after / 1min);
+  return internal::due_text(got->named_time()->due) + ' '
+         + std::to_string(got->limits.late_after.value() / 1min);
 }
 
 struct fixture : test::failure_world {
@@ -143,8 +143,8 @@ BOOST_AUTO_TEST_CASE(the_local_zone_is_read_as_date_reads_it) {
     auto now_us = time_of(now);
     BOOST_TEST(internal::local_due_text(now_us) == shown);
     BOOST_TEST(time_of(shown.substr(0, shown.rfind(' '))) == now_us);
-    BOOST_TEST(internal::period_at("day", now_us).value().due_us
-               == time_of(shown.substr(0, shown.find(' '))));
+    BOOST_TEST(period_text(zone, "day", now).substr(0, 10)
+               == shown.substr(0, 10));
   }
   BOOST_TEST(period_text("IST-5:30", "hour", "2027-03-01T05:05Z")
              == "2027-03-01T04:30:00Z 66");
@@ -156,7 +156,7 @@ BOOST_AUTO_TEST_CASE(the_local_zone_is_read_as_date_reads_it) {
 // contract 530
 BOOST_AUTO_TEST_CASE(what_is_no_period_is_refused_with_the_choices) {
   const std::pair<const char*, const char*> cases[]
-    = {{"", "write hour, day"},
+    = {{" ", "write hour, day"},
        {"24h", "write hour, day"},
        {"week", "@weekly"},
        {"0 2 * * *", "has no time zone"},

@@ -12,8 +12,8 @@
 #include "leasehold/process/checkpoint/checkpoint_protocol.hpp"
 #include "leasehold/process/output/output_tail.hpp"
 #include "leasehold/redis/redis_info.hpp"
+#include "leasehold/schedule/calendar.hpp"
 #include "leasehold/schedule/due_text.hpp"
-#include "leasehold/schedule/period.hpp"
 #include "leasehold/session/password.hpp"
 #include "leasehold/unit/next_run.hpp"
 #include "leasehold/unit/reporter.hpp"
@@ -216,11 +216,14 @@ void due_time(std::string_view text) {
 }
 
 void period(std::string_view text) {
-  constexpr std::int64_t now_us = 1'803'859'200'000'000;
-  auto got = internal::period_at(text, now_us);
-  HOLDS(got ? got->late_after > duration::zero()
-                && (got->is_date || got->due_us <= now_us)
-            : !got.error().detail.empty());
+  constexpr auto now = internal::to_time(1'803'859'200'000'000);
+  auto got = internal::calendar::parse(text, now);
+  if (!got)
+    return HOLDS(!got.error().detail.empty());
+  auto time = got->due_clock(now);
+  HOLDS(got->latest(time) <= time && got->next(time) > time);
+  auto stored = internal::calendar::from_text(got->text());
+  HOLDS(stored && stored->has_same_times(*got));
 }
 
 void error_output(std::string_view text) {

@@ -123,7 +123,7 @@ BUGS = {
         ".reason = request.reason,",
         ".reason = BUG ? release_reason::none : request.reason,"),
     "due_time_is_overslept": (
-        "actors/leasehold/unit/which_night.cpp",
+        "actors/leasehold/unit/plan_schedule.cpp",
         "std::min(owed(), next_) + known_.offset",
         "std::min(owed(), next_) + known_.offset + (BUG ? next_ - due_ :"
         " duration{0})"),
@@ -208,12 +208,12 @@ BUGS = {
         "++note.skipped;",
         "if (BUG) { break; } ++note.skipped;"),
     "skip_keeps_attempts": (
-        "actors/leasehold/unit/which_night.cpp",
+        "actors/leasehold/unit/plan_schedule.cpp",
         "set_owed_time(x_, open_from(next_));",
         "if (BUG) { known_.owed = open_from(next_); } set_owed_time(x_,"
         " open_from(next_));"),
     "wrong_clock_is_final": (
-        "actors/leasehold/unit/which_night.cpp",
+        "actors/leasehold/unit/plan_schedule.cpp",
         "open < owed()",
         "!BUG && open < owed()"),
     "clock_repeats_a_night": (

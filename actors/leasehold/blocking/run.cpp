@@ -6,6 +6,7 @@
 #include "leasehold/fleet/control.hpp"
 #include "leasehold/pool.hpp"
 #include "leasehold/protocol/run_end.hpp"
+#include "leasehold/protocol/run_series.hpp"
 #include "leasehold/runner/runner.hpp"
 #include "leasehold/waiting/waiters.hpp"
 #include "leasehold/work.hpp"
@@ -54,6 +55,7 @@ using on_grant = std::function<void(const token&, const prior&)>;
 
 actors::run_request request_of(const run_options& options) {
   actors::run_request request{.every = options.every,
+                              .missed = options.missed,
                               .once = options.once,
                               .at_most_every = options.at_most_every,
                               .again = options.again,
@@ -72,24 +74,18 @@ actors::run_request request_of(const run_options& options) {
   return request;
 }
 
-/// Performs one run, with its work on the calling thread.
-run_report run_here(host& owner, std::string_view work_id,
+/// Performs one run, with its work on the calling thread. An exception of the
+/// work is left in `thrown`.
+run_report run_here(host& owner, const std::string& name,
                     const work_function& work, const run_options& options,
-                    actors::run_owner kind, const on_grant& granted) {
+                    const actors::run_spec& spec, const on_grant& granted,
+                    std::exception_ptr& thrown) {
   auto& stop = options.stop;
   auto handoff = std::make_shared<rendezvous>();
   if (stop.stop_requested())
     return handoff->refusal();
-  caf_scope scope;
-  const std::string name{work_id};
-  auto request = request_of(options);
-  request.owner = kind;
-  request.nested = owner.holds->has(name);
-  auto spec = actors::resolve(request, actors::to_time(system_store_clock()()));
-  if (!spec)
-    return actors::failed_run(spec.error());
-  auto runner = handoff->start(owner, work_id, std::move(*spec),
-                               options.cleanup, options.grace);
+  auto runner
+    = handoff->start(owner, name, spec, options.cleanup, options.grace);
   // Kill the `runner` actor on return, which also ends a run that is still
   // going on. After a normal exit message it would wait for its lease releases,
   // but waiting for those is the client's job.
@@ -100,7 +96,6 @@ run_report run_here(host& owner, std::string_view work_id,
     return handoff->refusal();
   scope_exit leave{[handoff] { handoff->finish(std::nullopt); }};
   auto tok = given->tok;
-  std::exception_ptr thrown;
   {
     auto own_hold = owner.holds->add(
       name, [window = given->window] { return window->held(); });
@@ -124,10 +119,32 @@ run_report run_here(host& owner, std::string_view work_id,
     job.note_stop(stop);
     handoff->finish(std::move(got));
   }
-  auto report = *handoff->wait_for_answer();
+  return *handoff->wait_for_answer();
+}
+
+/// Performs the runs of one call, and then throws the last exception of their
+/// work, if there was one.
+run_report call_here(host& owner, std::string_view work_id,
+                     const work_function& work, const run_options& options,
+                     actors::run_owner kind, const on_grant& granted) {
+  if (options.stop.stop_requested())
+    return actors::stopped_before_start();
+  const caf_scope scope;
+  const std::string name{work_id};
+  auto request = request_of(options);
+  request.owner = kind;
+  request.nested = owner.holds->has(name);
+  auto spec = actors::resolve(request, actors::to_time(system_store_clock()()));
+  if (!spec)
+    return actors::failed_run(spec.error());
+  actors::run_series series;
+  std::exception_ptr thrown;
+  for (auto goes_on = true; goes_on;)
+    goes_on = series.add(
+      run_here(owner, name, work, options, *spec, granted, thrown));
   if (thrown)
     std::rethrow_exception(thrown);
-  return report;
+  return series.take_result();
 }
 
 } // namespace
@@ -179,8 +196,8 @@ result<run_outcome> client::run(std::string_view work_id,
   if (!work)
     return failure{ec::worker_work_fn_required, ec::config_invalid,
                    "run needs a work function"};
-  return to_result(run_here(*owner, work_id, work, options,
-                            actors::run_owner::caller, nullptr));
+  return to_result(call_here(*owner, work_id, work, options,
+                             actors::run_owner::caller, nullptr));
 }
 
 result<run_outcome> client::elect(std::string_view name,
@@ -196,8 +213,8 @@ result<run_outcome> client::elect(std::string_view name,
     term.poll = actors::default_poll;
   term.progress_within = options.progress_within;
   term.afresh = false;
-  auto got = run_here(*owner, name, work, term, actors::run_owner::service,
-                      options.on_elected);
+  auto got = call_here(*owner, name, work, term, actors::run_owner::service,
+                       options.on_elected);
   if (got.lost != ec::none) {
     if (options.on_lost)
       options.on_lost(got.tok, loss_of(got));

@@ -33,13 +33,6 @@ enum class share_mode : std::uint8_t {
   move,
 };
 
-/// How to treat due times at which a unit could not start.
-enum class missed_mode : std::uint8_t {
-  /// One run makes up for all missed due times.
-  once,
-  skip,
-};
-
 /// The settings that decide when the units of a pool run. `rerun` and `backoff`
 /// are as in slot_timing, and the other fields as in `options`.
 struct timetable {
@@ -51,6 +44,7 @@ struct timetable {
   bool only_triggered = false;
   duration rerun{0};
   duration backoff = std::chrono::seconds{1};
+  std::string after{};
 };
 
 struct options {
@@ -108,6 +102,10 @@ struct options {
   /// options of the same names. A change applies within a poll, and stops no
   /// run. Called from several threads at once, and must not block. May be null.
   std::function<timetable()> current_timetable{};
+  /// The name of another pool. This pool's units run for a due time only when
+  /// that pool has succeeded for it. Without a `schedule`, this pool takes the
+  /// due times of the other.
+  std::string after{};
 };
 
 } // namespace leasehold::fleet

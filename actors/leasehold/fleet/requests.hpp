@@ -163,6 +163,9 @@ struct trigger_request {
   std::string due{};
   /// With `due`: discard the unfinished checkpoint of another time.
   bool discards = false;
+  /// With `due`: run that time even if it has succeeded, or if its checkpoint
+  /// was discarded.
+  bool again = false;
 };
 
 /// The result for one unit of a trigger for several. `code` and `detail` are

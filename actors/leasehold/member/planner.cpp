@@ -81,15 +81,12 @@ void planner::check(const unit& x, const internal::slot_asks& grant) {
          {grant.number}});
     auto facts = facts_of(*own, record, &grant);
     auto plan = internal::plan_run(rules(), facts);
-    internal::slot_start start{
-      grant.number,
-      std::make_shared<internal::planned_run>(
-        std::move(plan.note),
-        std::make_shared<internal::unit_past>(std::move(facts.past)), facts.now,
-        plan.discards_state)};
     internal::fallible<> verdict;
     if (plan.act != internal::next_run::action::run)
       verdict = internal::fail_with(ec::handover, {});
+    internal::slot_start start{
+      grant.number, std::make_shared<internal::planned_run>(
+                      to_planned_run(std::move(plan), std::move(facts)))};
     found_.checked.push_back(
       {grant.index, std::move(verdict), std::move(start)});
   });

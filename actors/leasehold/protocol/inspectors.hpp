@@ -123,7 +123,7 @@ LEASEHOLD_INSPECT(forget_request, tok)
 LEASEHOLD_INSPECT(confirmation, expires_us)
 LEASEHOLD_INSPECT(work_result, code, detail, state, reason, note, exit)
 LEASEHOLD_INSPECT(run_work, work_id, wait, poll, timeout, ticket, at_most_every,
-                  places, due_us, every, once)
+                  places, due_us, every, once, missed)
 LEASEHOLD_INSPECT(stop_runs, ticket, how)
 LEASEHOLD_INSPECT(run_result, exit, number)
 LEASEHOLD_INSPECT(elect, name, wait, poll, timeout, ticket)
@@ -174,7 +174,7 @@ LEASEHOLD_INSPECT(resume_report, withdrawn, remaining)
 LEASEHOLD_INSPECT(handover_request, work_ids, from, to, by, reason, timeout,
                   drain, finish)
 LEASEHOLD_INSPECT(trigger_request, work_id, by, reason, wait, timeout, work_ids,
-                  prefix, due, discards)
+                  prefix, due, discards, again)
 LEASEHOLD_INSPECT(triggered_unit, work_id, code, detail, holder_id, number,
                   was_running, ending, note)
 LEASEHOLD_INSPECT(trigger_report, holder_id, number, was_running, ending, note,

@@ -177,6 +177,8 @@ struct reuse_lock {
   std::shared_ptr<const lock_subject> subject;
 };
 
+enum class sequel : std::uint8_t;
+
 /// How a single run ended.
 struct run_report {
   /// Empty if the lease was not granted.
@@ -196,6 +198,9 @@ struct run_report {
   /// How the work itself has ended, and why it has ended early if it has.
   ec work = ec::none;
   release_reason reason = release_reason::none;
+
+  /// Set by the RUNNER: see run_series.hpp.
+  sequel then{};
 };
 
 /// The report of a run that failed without a token to report.

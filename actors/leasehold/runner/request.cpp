@@ -18,6 +18,7 @@ run_request request_of(const runner_options& options) {
 
 run_request request_of(run_request common, const run_work& call) {
   common.every = call.every;
+  common.missed = call.missed;
   common.once = call.once;
   if (call.due_us != 0)
     common.due = to_time(call.due_us);

@@ -11,13 +11,14 @@
 #include "leasehold/protocol/batch_queue.hpp"
 #include "leasehold/protocol/invariant.hpp"
 #include "leasehold/protocol/run_end.hpp"
+#include "leasehold/protocol/run_series.hpp"
 #include "leasehold/runner/runner.hpp"
 #include "leasehold/settings/overrides.hpp"
 #include "leasehold/slot/slot.hpp"
 #include "leasehold/support/shared_holder.hpp"
 #include "leasehold/unit/due_reading.hpp"
 #include "leasehold/unit/past.hpp"
-#include "leasehold/unit/single_run.hpp"
+#include "leasehold/unit/plan_call.hpp"
 
 #include <algorithm>
 #include <cstdint>
@@ -141,6 +142,13 @@ private:
     time_point began{};
     /// The report of the last run.
     run_report report{};
+    /// Present if this actor makes the sequels of the call's runs. Those who
+    /// send `run_once` make them themselves.
+    std::optional<run_series> series{};
+    /// What the plan of the present attempt has said: its sequel, or how long
+    /// the call waits for its clock.
+    sequel then = sequel::none;
+    std::optional<duration> clock_wait{};
     bool awaits_holder = false;
     bool is_stopped = false;
   };
@@ -167,11 +175,13 @@ private:
       = resolve(request_of(common_, request), to_time(system_store_clock()()));
     if (!spec)
       return fail(spec.error().code, std::move(spec.error().detail));
-    return accept(std::move(request.work_id), std::move(*spec), request.ticket);
+    return accept(std::move(request.work_id), std::move(*spec), request.ticket,
+                  run_series{});
   }
 
   caf::result<run_result> accept(std::string work_id, run_spec spec,
-                                 std::uint64_t ticket) {
+                                 std::uint64_t ticket,
+                                 std::optional<run_series> series = {}) {
     if (exit_reason_)
       return ended();
     is_hurried_ = false;
@@ -180,8 +190,10 @@ private:
     while (calls_.contains(last_id_));
     auto promise = make_response_promise<run_result>();
     tickets_.emplace(ticket, last_id_);
-    begin_next_run(calls_[last_id_] = {last_id_, std::move(work_id),
-                                       std::move(spec), ticket, promise});
+    auto& x = calls_[last_id_];
+    x = {last_id_, std::move(work_id), std::move(spec), ticket, promise};
+    x.series = std::move(series);
+    begin_next_run(x);
     return promise;
   }
 
@@ -320,11 +332,15 @@ private:
 
   void take_date(call& x, const fleet::view& all, const backend::row& record) {
     auto& named = *x.spec.named_time();
-    auto got = internal::read_date(named.due, all, record);
+    auto is_offer = x.spec.runs<when::each_period>();
+    auto got = is_offer ? read_date_in_pool(named.due, all, record)
+                        : internal::read_date(named.due, all, record);
     if (!got)
       return end_run(x, failed_run(got.error()));
-    named.due = *got;
     named.is_date = false;
+    // The schedule of the unit's pool takes the place of the caller's.
+    if (*got != named.due)
+      x.spec.when = when::named_time{*got, false, named.again, named.gap};
     prepare(x, time_left(x));
   }
 
@@ -388,6 +404,8 @@ private:
         wait.timeout = duration::zero();
     }
     x.number = 0;
+    x.then = sequel::none;
+    x.clock_wait.reset();
     x.actor = spawn<slot>(
       x.work_id, x.id, slot_keeper{},
       poller_ ? slot_admission{runner_impl{this}} : slot_admission{}, options_);
@@ -410,6 +428,11 @@ private:
   void on_report(call& x, run_report got) {
     x.actor = nullptr;
     auto code = got.tok.empty() ? got.code : ec::none;
+    if (code == ec::not_due && x.clock_wait)
+      return x.is_stopped
+               ? end_run(x, stopped_before_start())
+               : enter(x, call_stage::retrying, clock().now() + *x.clock_wait);
+    got.then = got.tok.empty() ? sequel::none : x.then;
     if (code == ec::not_due && x.spec.runs<when::once>()
         && got.also != ec::retire)
       got.detail = printable(x.work_id)
@@ -508,15 +531,30 @@ private:
   }
 
   void on_record(call& x, const slot_asks& grant, const backend::listing& got) {
+    auto refuse = [&](failure why) {
+      answer_grant(x.actor, {grant.number}, std::unexpected{std::move(why)});
+    };
+    if (is_outage(got.code) || got.also == ec::schema_outdated)
+      return refuse({got.code, ec::none, got.detail});
+    backend::row none;
+    none.work_id = x.work_id;
+    auto now = to_time(got.now_us);
     // A store in memory may have a simulated clock.
-    auto own_us
-      = is_in_memory(io_->store()) ? got.now_us : system_store_clock()();
-    auto plan = plan_single_run(
-      x.spec, {x.work_id, got, if_set(grant.state), to_time(own_us)});
-    if (plan)
-      admit(x, {grant.number, std::make_shared<planned_run>(std::move(*plan))});
-    else
-      answer_grant(x.actor, {grant.number}, std::unexpected{plan.error()});
+    auto own_time
+      = is_in_memory(io_->store()) ? now : to_time(system_store_clock()());
+    auto facts = facts_of_call(x.spec, got.rows.empty() ? none : got.rows[0],
+                               if_set(grant.state), now, own_time);
+    auto plan = plan_run(x.spec, facts);
+    if (plan.act == next_run::action::refuse)
+      return refuse(std::move(plan.refusal));
+    if (plan.until) {
+      x.spec.call_at(*plan.until);
+      x.clock_wait = std::clamp(*plan.until - own_time, {}, tolerated_skew);
+      return refuse({ec::not_due, ec::none, {}});
+    }
+    x.then = plan.then;
+    admit(x, {grant.number, std::make_shared<planned_run>(to_planned_run(
+                              std::move(plan), std::move(facts)))});
   }
 
   void admit(call& whom, const slot_start& start) {
@@ -529,14 +567,14 @@ private:
           !is_outage(why) && why != ec::none)
         verdict = fail_with(why, poller_->failure().detail);
       if (verdict && start.plan)
-        warn_of_discard(x, *start.plan);
+        warn_of_unfinished(x, *start.plan);
       answer_grant(x.actor, start, verdict);
     });
   }
 
   /// The policy's callbacks run only in this actor, so the SLOT cannot do this.
-  void warn_of_discard(const call& x, const planned_run& plan) const {
-    if (auto text = discard_warning(x.spec, plan, x.work_id); !text.empty())
+  void warn_of_unfinished(const call& x, const planned_run& plan) const {
+    if (auto text = unfinished_warning(x.spec, plan, x.work_id); !text.empty())
       (policy_.on_old_state ? policy_.on_old_state : log_line)(text);
   }
 
@@ -617,6 +655,13 @@ private:
 
   /// Reports the run, then pauses before the next one or before the reply.
   void rest(call& x) {
+    if (x.series && x.series->add(x.report)) {
+      if (!x.is_stopped)
+        return begin_next_run(x);
+      x.series->add(stopped_before_start());
+    }
+    if (x.series)
+      x.report = x.series->take_result();
     std::optional<duration> pause;
     if (auto time
         = on_term_ ? on_term_(x.report, x.is_stopped) : duration::zero();

@@ -47,10 +47,22 @@ void slot::begin_attempt(const slot_start& start) {
                 failed_run(std::move(how.error())));
   if (how->state != run_beginning::state_step::clear)
     return note_start(std::move(*how));
+  if (how->ledger_before_clearing.empty())
+    return clear_state(std::move(*how));
+  // After a crash that follows the clearing, nothing else would tell that the
+  // checkpoint's time had been begun.
+  auto request = note_request(x.held.tok, {});
+  request.standing = how->ledger_before_clearing;
+  ask_before_start(std::move(request),
+                   [this, rest = std::move(*how)] { clear_state(rest); });
+}
+
+void slot::clear_state(run_beginning how) {
   // Clear the old checkpoint before the start is written, because that says
   // that the stored checkpoint belongs to this run.
-  ask_before_start(checkpoint_request{x.held.tok, {}, x.control->repeats()},
-                   [this, rest = std::move(*how)] { note_start(rest); });
+  ask_before_start(
+    checkpoint_request{run_->held.tok, {}, run_->control->repeats()},
+    [this, rest = std::move(how)] { note_start(rest); });
 }
 
 void slot::note_start(run_beginning how) {
@@ -60,6 +72,8 @@ void slot::note_start(run_beginning how) {
     x.held.found.state.reset();
   x.start = std::move(how.note);
   x.ledger = std::move(how.ledger_after_success);
+  x.date = std::move(how.date);
+  x.control->then = how.then;
   failed_.reset();
   if (how.write == skip)
     return on_start();

@@ -88,7 +88,11 @@ run_note slot::with_run_details(run_note result) const {
                      run_->start.late_after})
     if (result.late_after == duration::zero())
       result.late_after = limit;
+  result.every = run_->start.every;
   result.due_us = run_->start.due_us;
+  result.skipped = run_->start.skipped;
+  result.skipped_us = run_->start.skipped_us;
+  result.given_up_us = run_->start.given_up_us;
   result.discarded_us = run_->start.discarded_us;
   result.standing = run_->start.standing;
   result.is_afresh = run_->start.is_afresh;

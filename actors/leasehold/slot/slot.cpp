@@ -6,7 +6,7 @@
 #include "leasehold/protocol/invariant.hpp"
 #include "leasehold/retry.hpp"
 #include "leasehold/spec/rerun.hpp"
-#include "leasehold/unit/single_run.hpp"
+#include "leasehold/unit/plan_call.hpp"
 #include "leasehold/worker/family.hpp"
 #include "leasehold/worker/start.hpp"
 

@@ -188,6 +188,8 @@ private:
     time_point began;
     /// The ledger to store with a success; empty if the stored one stays.
     std::string ledger;
+    /// See run_info::date.
+    std::string date;
     /// The first limit that the run has passed: `deadline_exceeded` for its
     /// time limit, and `work_failed` for lack of progress.
     ec passed_limit = ec::none;
@@ -352,6 +354,7 @@ private:
 
   /// Writes the start of a run to the unit's history if a later holder needs
   /// that, and starts the work.
+  void clear_state(run_beginning how);
   void note_start(run_beginning how);
 
   /// Sends a request to the LEASE, and calls `then` after its answer. If the

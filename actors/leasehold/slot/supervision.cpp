@@ -26,6 +26,7 @@ void slot::start_worker() {
   auto& start = run_->start;
   job.info = {start.due_us, std::max(start.attempt, 1u),
               start.standing && start.standing->is_triggered};
+  job.info.date = std::move(run_->date);
   if (place_) {
     job.info.place = place_->held.tok;
     place_->lapses = true;

@@ -3,7 +3,6 @@
 
 #include "leasehold/backend/catalogue.hpp"
 #include "leasehold/schedule/due_text.hpp"
-#include "leasehold/schedule/period.hpp"
 #include "leasehold/spec/rerun.hpp"
 #include "leasehold/support/format.hpp"
 
@@ -73,6 +72,22 @@ bool asks_more_than_a_lock(const run_request& x) {
               > duration::zero();
 }
 
+fallible<> check_missed(const run_request& x) {
+  auto name = spelt(x, "missed");
+  if (x.missed == fleet::missed_mode::once)
+    return {};
+  if (x.missed != fleet::missed_mode::all)
+    return invalid_request(name + " must be once or all; only a pool can skip");
+  if (x.every.empty())
+    return invalid_request(
+      formatted("{} all runs the periods that were missed; also give {}", name,
+                spelt(x, "every")));
+  if (!x.cannot_repeat.empty())
+    return invalid_request(formatted(
+      "{} all may run the work several times, but {}", name, x.cannot_repeat));
+  return {};
+}
+
 fallible<> check_exclusions(const run_request& x) {
   if (x.shared && !x.lock)
     return invalid_request("only a lock can be shared; set lock too");
@@ -89,7 +104,7 @@ fallible<> check_exclusions(const run_request& x) {
                                "{} and {} exclude each other; leave one out",
                                spelt(x, one.name), spelt(x, other.name))
                                             : std::string{reason});
-  return {};
+  return check_missed(x);
 }
 
 fallible<when::named_time> checked_time(const run_request& x, store_time due,
@@ -117,6 +132,19 @@ fallible<when::named_time> time_named_by(const run_request& x, store_time now) {
   return checked_time(x, to_time(*due_us), parse_date(text) != 0);
 }
 
+fallible<when::each_period> offer_in(const run_request& x, store_time now) {
+  auto times = calendar::parse(x.every, now);
+  if (!times)
+    return invalid_request(spelt(x, "every") + ' ' + times.error().detail);
+  return checked_time(x, times->latest(times->due_clock(now)), false)
+    .transform([&](const when::named_time& present) {
+      return when::each_period{.times = std::move(*times),
+                               .present = present,
+                               .missed = x.missed,
+                               .may_repeat = x.cannot_repeat.empty()};
+    });
+}
+
 cadence cadence_of(const pool_times& x) {
   if (x.only_triggered)
     return when::on_trigger{};
@@ -134,15 +162,11 @@ fallible<> set_cadence(run_spec& spec, const run_request& x, store_time now) {
   } else if (x.once) {
     spec.when = when::once{x.again};
   } else if (!x.every.empty()) {
-    auto period = period_at(x.every, to_us(now));
-    if (!period)
-      return invalid_request(spelt(x, "every") + ' ' + period.error().detail);
-    auto present = checked_time(x, to_time(period->due_us), period->is_date);
-    if (!present)
-      return std::unexpected{std::move(present.error())};
-    spec.when = when::each_period{x.every, now, *present};
-    if (!spec.limits.late_after)
-      spec.limits.late_after = period->late_after;
+    auto offer = offer_in(x, now);
+    if (!offer)
+      return std::unexpected{std::move(offer.error())};
+    spec.when = std::move(*offer);
+    spec.call_at(now);
   } else if (has_due(x)) {
     auto named = time_named_by(x, now);
     if (!named)

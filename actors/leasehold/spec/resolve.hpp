@@ -29,6 +29,11 @@ struct run_request { // NOLINT(*.Padding): its fields are ordered by subject.
   bool is_from_shell = false;
 
   std::string every = {};
+  fleet::missed_mode missed = fleet::missed_mode::once;
+  /// Empty if the caller follows run_series.hpp. Otherwise the end of a
+  /// sentence that says why the work can run only once in a call, and what to
+  /// use instead.
+  std::string cannot_repeat = {};
   bool once = false;
   /// The text of a date or a time, or the time itself.
   std::variant<std::monostate, std::string, store_time> due = {};

@@ -11,6 +11,19 @@ std::optional<duration> run_spec::min_gap() const {
   return gap != nullptr ? std::optional{gap->length} : std::nullopt;
 }
 
+void run_spec::call_at(store_time called) {
+  auto& offer = std::get<when::each_period>(when);
+  auto due = offer.times.latest(offer.times.due_clock(called));
+  offer.called = called;
+  offer.present.due = due;
+  offer.present.is_date = offer.times.has_dates();
+  if (limits.late_after && !limits.period)
+    return;
+  auto length = offer.times.next(due) - due;
+  limits.period = length;
+  limits.late_after = length + length / 10;
+}
+
 std::uint32_t run_spec::places() const {
   const auto* place = std::get_if<held_as::place>(&hold);
   return place != nullptr ? place->count : 0;

@@ -3,7 +3,7 @@
 // The one description of a run. Only `resolve` makes one.
 #pragma once
 
-#include "leasehold/store_time.hpp"
+#include "leasehold/schedule/calendar.hpp"
 
 #include <cstdint>
 #include <functional>
@@ -25,6 +25,14 @@ enum class run_owner : std::uint8_t {
   foreign,
   /// An entity or a singleton has no work to complete, and ends by a stop.
   host,
+};
+
+/// Whether a run is for an earlier time than its call, so that another follows.
+enum class sequel : std::uint8_t {
+  none,
+  after_success,
+  /// The next run also follows a failure of the work.
+  after_any_end,
 };
 
 namespace when {
@@ -55,13 +63,17 @@ struct named_time {
   std::optional<min_gap> gap = {};
 };
 
-/// Once in each period of `expression`.
+/// A schedule that is offered once: the caller starts what it calls for.
 struct each_period {
-  std::string expression;
+  calendar times;
   /// The time of the call, by this machine's clock.
-  store_time called;
+  store_time called = {};
   /// The period in which that time lies.
-  named_time present;
+  named_time present = {};
+  /// Never `skip`.
+  fleet::missed_mode missed = fleet::missed_mode::once;
+  /// The caller can run the work again, and so for an earlier time first.
+  bool may_repeat = false;
 };
 
 /// In a pool: `pool_pauses::rerun` after each success.
@@ -153,6 +165,8 @@ struct run_limits {
   std::optional<duration> time = {};
   std::optional<duration> progress_within = {};
   std::optional<duration> late_after = {};
+  /// The length of the call's period, if `late_after` follows from that.
+  std::optional<duration> period = {};
 };
 
 /// How long the unit of a pool rests after a success, and after a first
@@ -211,6 +225,9 @@ struct run_spec {
     return period != nullptr ? &period->present
                              : std::get_if<when::named_time>(&when);
   }
+
+  /// Sets the time of a call with `every`, and all that follows from it.
+  void call_at(store_time called);
 
   /// The least time from the start of the last success to this run.
   std::optional<duration> min_gap() const;

@@ -4,6 +4,7 @@
 #include "leasehold/backend/due.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/schedule/due_text.hpp"
+#include "leasehold/unit/done.hpp"
 #include "leasehold/unit/old_state.hpp"
 
 namespace leasehold::internal {
@@ -44,13 +45,50 @@ bool needs_no_ledger(const run_spec& spec, const run_beginning& run,
   return spec.state.resumes_any() || (!found.state && !spec.min_gap());
 }
 
+/// The calendar that the time of a run belongs to, if any is known.
+std::optional<calendar> calendar_of_run(const planned_run& plan,
+                                        store_time due) {
+  if (!plan.past || !plan.past->ledger)
+    return calendar_for(plan.times, due);
+  const auto& ledger = *plan.past->ledger;
+  auto is_begun = ledger.origin.due == due && !ledger.origin.calendar.empty();
+  const auto& stored = is_begun || ledger.calendar.empty()
+                         ? ledger.origin.calendar
+                         : ledger.calendar;
+  if (plan.times
+      && (is_begun ? plan.times->text() == stored : plan.times->has(due)))
+    return plan.times;
+  auto known = calendar::from_text(stored);
+  return calendar_for(known ? known : plan.times, due);
+}
+
+/// The time whose unfinished checkpoint the run clears, if only `again` is to
+/// run it from now on. An operator who puts an earlier time before a pool's
+/// pending one wants that to start anew.
+std::optional<store_time> dropped_time(const unit_past& past,
+                                       const run_beginning& run) {
+  auto time = past.due_of_state();
+  auto due = time_if_set(run.note.due_us);
+  auto owed = past.standing.due.owed;
+  auto stays_pending = owed && time >= owed && due && time > due;
+  auto clears = run.state == run_beginning::state_step::clear;
+  return clears && time != due && !stays_pending ? time : std::nullopt;
+}
+
 /// `from` is the run that the checkpoint is from, once this one has begun.
 void set_ledgers(run_beginning& run, const run_spec& spec,
-                 const unit_past& past, const granted_run& grant,
+                 const planned_run& plan, const granted_run& grant,
                  const state_origin& from) {
+  const auto& past = *plan.past;
   if (!past.ledger)
     return;
   auto ledger = *past.ledger;
+  if (auto time = dropped_time(past, run)) {
+    ledger.dropped.insert(*time);
+    run.ledger_before_clearing = encode_ledger(ledger);
+  }
+  if (plan.owed)
+    ledger.owed = plan.owed;
   if (needs_no_ledger(spec, run, grant.found)) {
     if (!past.is_ledger_outdated)
       return;
@@ -96,6 +134,7 @@ void set_note(run_beginning& run, const run_spec& spec,
   using enum run_beginning::note_step;
   auto& note = run.note;
   note.is_afresh = spec.state.is_afresh();
+  note.every = spec.limits.period.value_or(duration::zero());
   if (spec.pool) {
     note.pool = grant.pool;
     note.late_after = spec.limits.late_after.value_or(duration::zero());
@@ -156,34 +195,50 @@ fallible<run_beginning> begin_run(const run_spec& spec, planned_run plan,
   auto clears = found.state && !resumes;
   auto due
     = old.due || !resumes ? old.due : inherited_due(spec, plan, old.origin);
+  auto times = due ? calendar_of_run(plan, *due) : std::nullopt;
+  std::string date;
+  if (due)
+    date = date_text(times ? times->date_of(*due)
+                           : floor<std::chrono::days>(*due));
   // A dry run gets the due time and the state that a real run would get.
   if (!spec.is<held_as::run>())
-    return run_beginning{clears || spec.is_lock() ? hide : keep,
-                         {.due_us = to_us(due)}};
-  run_beginning run{clears ? clear : keep, std::move(plan.note)};
+    return run_beginning{.state = clears || spec.is_lock() ? hide : keep,
+                         .note = {.due_us = to_us(due)},
+                         .date = std::move(date)};
+  run_beginning run{.state = clears ? clear : keep,
+                    .note = std::move(plan.note),
+                    .date = std::move(date),
+                    .then = plan.then};
   run.note.due_us = to_us(due);
   run.note.discarded_us = clears ? to_us(time_of(old.origin)) : 0;
   if (plan.past) {
     auto from
       = resumes && kind == state_kind::own ? old.origin : state_origin{};
+    if (times && (plan.owed || run.note.next_us != 0))
+      from.calendar = times->text();
     from.due = due ? due : from.due;
     from.since = from.since ? from.since : plan.now;
-    set_ledgers(run, spec, *plan.past, grant, from);
+    set_ledgers(run, spec, plan, grant, from);
   }
   set_note(run, spec, grant);
   return run;
 }
 
-std::string discard_warning(const run_spec& spec, const planned_run& plan,
-                            std::string_view work_id) {
-  if (!plan.past || !plan.past->unfinished_since)
-    return {};
+std::string unfinished_warning(const run_spec& spec, const planned_run& plan,
+                               std::string_view work_id) {
+  auto title = (spec.is_dry_run() ? "a real run of " : "") + printable(work_id);
   auto old = case_of(spec, plan);
-  if (use_of(kind_of(old), spec.state) != state_use::clear)
+  auto given_up = time_if_set(plan.note.given_up_us);
+  auto use = plan.past && plan.past->unfinished_since
+               ? use_of(kind_of(old), spec.state)
+               : state_use::resume;
+  if (use == state_use::clear)
+    return title + " discards the unfinished checkpoint of "
+           + due_text(to_us(time_of(old.origin)))
+           + (given_up ? ", and gives up that run" : "");
+  if (use == state_use::refuse || !given_up)
     return {};
-  return (spec.is_dry_run() ? "a real run of " : "") + printable(work_id)
-         + " discards the unfinished checkpoint of "
-         + due_text(to_us(time_of(old.origin)));
+  return title + " gives up the unfinished run for " + night_name(*given_up);
 }
 
 } // namespace leasehold::internal

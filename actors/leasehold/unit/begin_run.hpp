@@ -26,6 +26,11 @@ struct planned_run {
   std::optional<store_time> now = {};
   /// An operator has the checkpoint cleared, whatever it is from.
   bool discards_state = false;
+  /// The calendar of the pool or of the call, if it has one.
+  std::optional<calendar> times = {};
+  /// If that calendar has called for the run: see unit_ledger::owed.
+  std::optional<store_time> owed = {};
+  sequel then = sequel::none;
 };
 
 /// A grant, and what its holder knows without the record.
@@ -64,6 +69,11 @@ struct run_beginning {
   /// empty if the stored one stays.
   std::string ledger = {};
   std::string ledger_after_success = {};
+  /// If not empty, this ledger is stored before the checkpoint is cleared.
+  std::string ledger_before_clearing = {};
+  /// See run_info::date.
+  std::string date = {};
+  sequel then = sequel::none;
 };
 
 /// Fails with `retire` for a retired unit, and with invalid_argument if nobody
@@ -71,8 +81,9 @@ struct run_beginning {
 fallible<run_beginning> begin_run(const run_spec& spec, planned_run plan,
                                   const granted_run& grant);
 
-/// The warning for a run that is going to clear unfinished work; else empty.
-std::string discard_warning(const run_spec& spec, const planned_run& plan,
-                            std::string_view work_id);
+/// The warning for a run that is going to clear or give up unfinished work;
+/// else empty.
+std::string unfinished_warning(const run_spec& spec, const planned_run& plan,
+                               std::string_view work_id);
 
 } // namespace leasehold::internal

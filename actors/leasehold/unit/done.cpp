@@ -11,14 +11,20 @@ bool is_done(const unit_past& past, store_time due) {
   return past.ledger && past.ledger->done.contains(due);
 }
 
+bool is_dropped(const unit_past& past, store_time due) {
+  return past.ledger && past.ledger->dropped.contains(due);
+}
+
+std::string night_name(store_time due) {
+  // Midnight in UTC stands for a date, in whichever zone.
+  return is_midnight(due) ? date_text(floor<std::chrono::days>(due))
+                          : due_text(due);
+}
+
 fallible<> refuse_if_done(const backend::row& record, const unit_past& past,
                           store_time due, store_time now) {
   auto title = printable(record.work_id);
-  auto time = due_text(due);
-  // Midnight in UTC stands for a date, in whichever zone.
-  if (is_midnight(due))
-    time.resize(time.find('T'));
-  const auto* again = "use run --again, or `again` in code";
+  auto time = night_name(due);
   if (!past.ledger)
     return fail_with(
       ec::invalid_argument,
@@ -28,7 +34,13 @@ fallible<> refuse_if_done(const backend::row& record, const unit_past& past,
     return fail_with(ec::invalid_argument,
                      "the record of " + title + " no longer knows whether "
                        + time + " has succeeded; to run it all the same, "
-                       + again);
+                       + use_again);
+  if (is_dropped(past, due))
+    return fail_with(ec::invalid_argument,
+                     "the unfinished checkpoint of " + title + " for " + time
+                       + " was discarded, so a run would repeat the part that "
+                         "was finished; to run it all the same, "
+                       + use_again);
   if (!is_done(past, due))
     return {};
   auto runs = shown_history_of(record, now);
@@ -36,7 +48,7 @@ fallible<> refuse_if_done(const backend::row& record, const unit_past& past,
   return fail_with(
     ec::not_due, title + " has already succeeded for " + time
                    + (run == nullptr ? "" : ", on " + printable(run->holder_id))
-                   + "; to repeat it, " + again);
+                   + "; to repeat it, " + use_again);
 }
 
 bool is_left_undone(const unit_past& past) {

@@ -13,8 +13,18 @@ namespace leasehold::internal {
 /// Whether the unit is known to have succeeded for the time `due`.
 bool is_done(const unit_past& past, store_time due);
 
+/// Whether the unfinished checkpoint of the time `due` was discarded.
+bool is_dropped(const unit_past& past, store_time due);
+
+/// A due time for a message: as a date if it is one.
+std::string night_name(store_time due);
+
+/// The end of each message that refuses a time.
+inline constexpr auto use_again = "use run --again, or `again` in code";
+
 /// Refuses a run for the time `due`: with not_due if that time is done, and
-/// with invalid_argument if the record cannot tell.
+/// with invalid_argument if the record cannot tell, or if the checkpoint of
+/// that time was discarded.
 fallible<> refuse_if_done(const backend::row& record, const unit_past& past,
                           store_time due, store_time now);
 

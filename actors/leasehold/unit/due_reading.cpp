@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/unit/due_reading.hpp"
 
+#include "leasehold/schedule/calendar.hpp"
 #include "leasehold/schedule/due_text.hpp"
 #include "leasehold/unit/done.hpp"
+#include "leasehold/unit/lateness.hpp"
 #include "leasehold/unit/removal.hpp"
 #include "leasehold/unit/reporter.hpp"
 
@@ -188,6 +190,60 @@ bool takes_plain_dates(const due_times& known, const list_status& listed,
   return !last || is_midnight(*last) || !listed.is_of_pool;
 }
 
+/// The calendar of a unit's newest success, or else of its unfinished run.
+std::optional<calendar> calendar_in(const unit_ledger& ledger, store_time now) {
+  if (ledger.calendar.empty())
+    return calendar::from_text(ledger.origin.calendar);
+  auto known = calendar::from_text(ledger.calendar);
+  auto done = ledger.done.last_until(now + most_ahead);
+  return done ? calendar_for(std::move(known), *done) : known;
+}
+
+/// The times on a date for which a run has begun, as far as the ledger knows.
+std::set<store_time> times_begun_on(store_time midnight, const calendar& times,
+                                    const unit_ledger& ledger) {
+  std::set<store_time> found;
+  auto add = [&](store_time due) {
+    if (calendar_for(times, due).value_or(times).date_of(due) == midnight)
+      found.insert(due);
+  };
+  if (auto due = ledger.unfinished_time())
+    add(*due);
+  for (const auto* all : {&ledger.done, &ledger.dropped})
+    for (auto due = all->last_until(midnight + date_margin);
+         due && due >= midnight - most_ahead;
+         due = all->last_until(*due - duration{1}))
+      add(*due);
+  return found;
+}
+
+/// Reads a date by the calendar that the ledger has. An expression may have
+/// changed since that date, so a run that was for it comes first. Without
+/// `is_in_force`, only such a run counts.
+std::optional<fallible<store_time>> time_by_ledger(const named_date& date,
+                                                   const unit_ledger& ledger,
+                                                   store_time now,
+                                                   bool is_in_force) {
+  auto times = calendar_in(ledger, now);
+  if (!times)
+    return std::nullopt;
+  fallible<store_time> own = date.midnight;
+  if (times->cron() != nullptr)
+    own = time_in_text(date.text, times->cron());
+  else if (!times->has_dates())
+    own = names_no_time(date.text + " has a due time for each hour; name one, "
+                        + "such as " + due_text(times->next(date.midnight)));
+  auto found = times_begun_on(date.midnight, *times, ledger);
+  auto first = found.empty() ? date.midnight : *found.begin();
+  if (found.size() == 1 && (own || !times->has(first)))
+    return first;
+  if (!is_in_force)
+    return std::nullopt;
+  if (own && !found.empty() && !found.contains(*own))
+    return name_one_of(date, found);
+  return own;
+}
+
 } // namespace
 
 std::string known_times(const backend::row& record, store_time now) {
@@ -239,7 +295,22 @@ fallible<store_time> read_named_time(const std::string& text,
 
 fallible<store_time> read_date(store_time midnight, const fleet::view& all,
                                const backend::row& record) {
-  const named_date date{rfc3339(to_us(midnight)).substr(0, 10), midnight};
+  auto now = to_time(all.now_us);
+  auto past = past_of(record, now);
+  auto is_in_pool
+    = !past.was_removed
+      && unit_reporter{all}.member_for(record.work_id, &record) != nullptr;
+  if (past.ledger && !is_in_pool)
+    if (auto due = time_by_ledger({night_name(midnight), midnight},
+                                  *past.ledger, now, !past.was_removed))
+      return std::move(*due);
+  return read_date_in_pool(midnight, all, record);
+}
+
+fallible<store_time> read_date_in_pool(store_time midnight,
+                                       const fleet::view& all,
+                                       const backend::row& record) {
+  const named_date date{night_name(midnight), midnight};
   auto now = to_time(all.now_us);
   const unit_reporter reporter{all};
   auto listed = list_status_of(record, now);

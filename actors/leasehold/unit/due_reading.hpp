@@ -22,6 +22,12 @@ fallible<store_time> read_named_time(const std::string& text,
 fallible<store_time> read_date(store_time midnight, const fleet::view& all,
                                const backend::row& record);
 
+/// As `read_date`, for a call with its own calendar of dates: only a pool can
+/// give the date another time than `midnight`.
+fallible<store_time> read_date_in_pool(store_time midnight,
+                                       const fleet::view& all,
+                                       const backend::row& record);
+
 /// Lists the due times that a unit's record knows, for an operator to choose.
 std::string known_times(const backend::row& record, store_time now);
 

@@ -4,13 +4,17 @@
 //
 //     token=7&due=1803859200&since=1803866400000000&done=1801440000+86400*28
 //
-// `due`, `horizon` and `done` are in seconds. Each series of `done` is
+// All times but `since` are in seconds. Each series of `done` and `dropped` is
 // GAP+STEP*COUNT or only GAP, which counts from the end of the series before.
+// `calendar` is that of the newest success, and `for` that of `due`, or 1 if
+// the two are equal. Version 0.7 erases these two, `owed`, `cancelled` and
+// `dropped`.
 #include "leasehold/unit/ledger.hpp"
 
 #include "leasehold/support/text.hpp"
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 namespace leasehold::internal {
@@ -20,6 +24,8 @@ namespace {
 constexpr duration ledger_second = std::chrono::seconds{1};
 constexpr std::int64_t year_10000_s = 253'402'300'800;
 constexpr store_time ledger_end{year_10000_s * ledger_second};
+/// A longer calendar is not stored, so that two leave room for the due times.
+constexpr std::size_t most_calendar_bytes = 700;
 
 /// Appends `next` to `all`, as a part of the last series if it continues that.
 void append_series(std::vector<time_set::series>& all, time_set::series next) {
@@ -62,19 +68,11 @@ std::vector<time_set::series> with_gap(const std::vector<time_set::series>& all,
   return result;
 }
 
-std::string ledger_text(const unit_ledger& x) {
-  auto text = "token=" + std::to_string(x.number);
-  auto add = [&text](std::string_view key, std::int64_t value) {
-    if (value != 0)
-      text.append("&").append(key).append("=").append(std::to_string(value));
-  };
-  add("due", to_us(x.origin.due) / ledger_second.count());
-  add("since", to_us(x.origin.since));
-  add("finished", x.origin.is_finished ? 1 : 0);
-  add("horizon", to_us(x.horizon) / ledger_second.count());
+std::string series_text(const time_set& x) {
+  std::string text;
   store_time end{};
-  for (const auto& each : x.done.all) {
-    text.append(end == store_time{} ? "&done=" : ",")
+  for (const auto& each : x.all) {
+    text.append(text.empty() ? "" : ",")
       .append(std::to_string((each.first - end) / ledger_second));
     if (each.count > 1)
       text.append("+")
@@ -83,6 +81,33 @@ std::string ledger_text(const unit_ledger& x) {
         .append(std::to_string(each.count));
     end = each.last();
   }
+  return text;
+}
+
+std::string ledger_text(const unit_ledger& x) {
+  auto text = "token=" + std::to_string(x.number);
+  auto add_text = [&text](std::string_view key, std::string_view value) {
+    if (!value.empty())
+      text.append("&").append(key).append("=").append(value);
+  };
+  auto add = [&](std::string_view key, std::int64_t value) {
+    add_text(key, value == 0 ? "" : std::to_string(value));
+  };
+  auto add_calendar = [&](std::string_view key, const std::string& value) {
+    if (value.size() <= most_calendar_bytes)
+      add_text(key, value);
+  };
+  add("due", to_us(x.origin.due) / ledger_second.count());
+  add("since", to_us(x.origin.since));
+  add("finished", x.origin.is_finished ? 1 : 0);
+  add("horizon", to_us(x.horizon) / ledger_second.count());
+  add("owed", to_us(x.owed) / ledger_second.count());
+  add("cancelled", to_us(x.cancelled) / ledger_second.count());
+  add_calendar("calendar", x.calendar);
+  auto is_same = !x.calendar.empty() && x.origin.calendar == x.calendar;
+  add_calendar("for", is_same ? "1" : x.origin.calendar);
+  add_text("dropped", series_text(x.dropped));
+  add_text("done", series_text(x.done));
   return text;
 }
 
@@ -136,12 +161,39 @@ void add_unaccounted(unit_ledger& to, const history_entry& run,
     to.succeed(due, run.state_bytes != 0);
 }
 
+/// Notes the times whose checkpoints the history shows as discarded, since
+/// version 0.7 does not keep them in the ledger.
+void add_dropped(unit_ledger& to, std::span<const history_entry> entries) {
+  time_set found;
+  for (const auto& run : entries) {
+    if (run.is_mark() || !run.due)
+      continue;
+    found.erase({*run.due, *run.due});
+    // Without a due time, the note has the start of a run instead.
+    auto time = time_if_set(run.note.discarded_us);
+    if (time && time < run.due
+        && time == std::chrono::floor<std::chrono::seconds>(*time))
+      found.insert(*time);
+  }
+  for (const auto& x : found.all)
+    for (std::int64_t i = 0; i < x.count; ++i)
+      if (auto time = x.first + i * x.step; !to.done.contains(time))
+        to.dropped.insert(time);
+}
+
 } // namespace
 
 bool time_set::contains(store_time time) const {
   return std::ranges::any_of(all, [time](const series& x) {
     return count_before(x, time) != count_up_to(x, time);
   });
+}
+
+std::optional<store_time> time_set::last_until(store_time time) const {
+  for (const auto& x : all | std::views::reverse)
+    if (auto count = count_up_to(x, time); count > 0)
+      return x.first + (count - 1) * x.step;
+  return std::nullopt;
 }
 
 void time_set::insert(store_time time) {
@@ -152,26 +204,46 @@ void time_set::erase(time_range times) {
   all = with_gap(all, times, false);
 }
 
+bool unit_ledger::is_damaged() const {
+  return horizon >= ledger_end;
+}
+
 void unit_ledger::begin(std::int64_t token, const state_origin& from) {
   number = token;
   origin = from;
-  if (from.due && done.contains(*from.due))
-    done.erase({*from.due, *from.due});
+  if (!from.due)
+    return;
+  for (auto* times : {&done, &dropped})
+    if (times->contains(*from.due))
+      times->erase({*from.due, *from.due});
+  if (cancelled == from.due)
+    cancelled.reset();
 }
 
 void unit_ledger::succeed(std::optional<store_time> due, bool keeps_state) {
-  if (due)
+  if (due) {
+    // Runs under a clock that was ahead must not keep their calendar in force.
+    auto is_newest = due >= done.last_until(ledger_end) || due == owed;
+    if (is_newest && due == origin.due && !origin.calendar.empty())
+      calendar = origin.calendar;
     done.insert(*due);
+  }
   origin = keeps_state ? state_origin{.due = due, .is_finished = true}
                        : state_origin{};
 }
 
 std::string encode_ledger(unit_ledger x) {
-  auto& all = x.done.all;
-  for (;; all.erase(all.begin())) {
+  auto& done = x.done.all;
+  auto& dropped = x.dropped.all;
+  for (;;) {
     if (auto text = ledger_text(x); text.size() <= backend::max_standing_bytes)
       return text;
+    auto is_done_older
+      = dropped.empty()
+        || (!done.empty() && done[0].last() < dropped[0].last());
+    auto& all = is_done_older ? done : dropped;
     x.horizon = later_of(x.horizon, all.front().last() + ledger_second);
+    all.erase(all.begin());
   }
 }
 
@@ -191,8 +263,18 @@ unit_ledger decode_ledger(std::string_view text) {
       x.origin.is_finished = value == "1";
     else if (key == "horizon")
       x.horizon = time_in_ledger(value, ledger_second);
+    else if (key == "owed")
+      x.owed = time_in_ledger(value, ledger_second);
+    else if (key == "cancelled")
+      x.cancelled = time_in_ledger(value, ledger_second);
+    else if (key == "calendar")
+      x.calendar = value;
+    else if (key == "for")
+      x.origin.calendar = value == "1" ? std::string_view{x.calendar} : value;
+    else if (key == "dropped")
+      is_whole &= read_series(value, x.dropped);
     else if (key == "done")
-      is_whole = read_series(value, x.done);
+      is_whole &= read_series(value, x.done);
   }
   if (!is_whole)
     x.horizon = ledger_end;
@@ -229,6 +311,7 @@ void add_history(unit_ledger& to, std::span<const history_entry> entries) {
     }
     found_bytes = run.state_bytes;
   }
+  add_dropped(to, entries);
 }
 
 } // namespace leasehold::internal

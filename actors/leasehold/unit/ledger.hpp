@@ -29,6 +29,9 @@ public:
 
   bool contains(store_time time) const;
 
+  /// The last time that is not after `time`.
+  std::optional<store_time> last_until(store_time time) const;
+
   void insert(store_time time);
 
   void erase(time_range times);
@@ -48,6 +51,9 @@ struct state_origin {
   std::optional<store_time> since = {};
   /// It has succeeded.
   bool is_finished = false;
+  /// The text of the calendar that has called for `due`, if one has and the run
+  /// is unfinished.
+  std::string calendar = {};
 
   friend bool operator==(const state_origin&, const state_origin&) = default;
 };
@@ -59,15 +65,31 @@ struct unit_ledger {
   time_set done = {};
   /// Of earlier due times, those outside `done` may have succeeded too.
   std::optional<store_time> horizon = {};
+  /// The unfinished times whose checkpoints were discarded. A run for one of
+  /// them would repeat the part that was finished.
+  time_set dropped = {};
+  /// The text of the calendar that has called for the newest success, if known.
+  std::string calendar = {};
+  /// A calendar has called for this time, and will not for any earlier one.
+  std::optional<store_time> owed = {};
+  /// An operator has cancelled this time, which no pool had called for.
+  std::optional<store_time> cancelled = {};
+
+  /// The time that the last run was for, unless that run has succeeded.
+  std::optional<store_time> unfinished_time() const {
+    return origin.is_finished ? std::nullopt : origin.due;
+  }
+
+  /// Whether the stored due times could not be read, so that all are forgotten.
+  bool is_damaged() const;
 
   /// Whether the ledger cannot tell if this due time has succeeded.
   bool has_forgotten(store_time due) const {
-    auto is_unfinished = origin.due == due && !origin.is_finished;
-    return due < horizon && !done.contains(due) && !is_unfinished;
+    return due < horizon && !done.contains(due) && unfinished_time() != due;
   }
 
   /// Accounts for the start of the run with the token `token`. Its due time is
-  /// open from now on, even if it had succeeded.
+  /// open from now on, even if it had succeeded, or was dropped or cancelled.
   void begin(std::int64_t token, const state_origin& from);
 
   /// Accounts for the success of the run that has begun last, which was for

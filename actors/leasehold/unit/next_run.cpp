@@ -18,6 +18,18 @@ void take_plan_steps(plan_draft& plan) {
     start_or_back_off(plan);
 }
 
+next_run result_of_draft(plan_draft& plan) {
+  const auto& facts = plan.facts;
+  auto& out = plan.out;
+  out.discards_state
+    = facts.discards && facts.past.due_of_state() != facts.named;
+  out.note.due_us = to_us(plan.due);
+  out.note.next_us = to_us(plan.next);
+  if (facts.has_history || plan.standing.is_triggered)
+    out.note.standing = to_public(plan.standing);
+  return std::move(out);
+}
+
 } // namespace
 
 void add_triggers(const fleet::view& all, std::optional<std::int64_t> last,
@@ -51,13 +63,29 @@ next_run plan_run(const run_rules& rules, const unit_facts& facts) {
       began < facts.now)
     out.rule.at_us = to_us(began + duration{1});
   take_plan_steps(plan);
-  out.discards_state
-    = facts.discards && facts.past.due_of_state() != facts.named;
-  out.note.due_us = to_us(plan.due);
-  out.note.next_us = to_us(plan.next);
-  if (facts.has_history || plan.standing.is_triggered)
-    out.note.standing = to_public(plan.standing);
-  return std::move(out);
+  return result_of_draft(plan);
+}
+
+next_run plan_run(const run_spec& call, const unit_facts& facts) {
+  static const fleet::options no_pool;
+  static const run_rules no_rules{no_pool, {}, {}, {}, {}, {}};
+  plan_draft plan{no_rules, facts};
+  if (follow_call(plan, call) == step_result::go_on)
+    plan.out.act = next_run::action::run;
+  // A dry run stores nothing, so its sequel would be the same run again.
+  if (call.is_dry_run())
+    plan.out.then = sequel::none;
+  return result_of_draft(plan);
+}
+
+planned_run to_planned_run(next_run plan, unit_facts facts) {
+  return {.note = std::move(plan.note),
+          .past = std::make_shared<unit_past>(std::move(facts.past)),
+          .now = facts.now,
+          .discards_state = plan.discards_state,
+          .times = std::move(plan.times),
+          .owed = plan.owed,
+          .then = plan.then};
 }
 
 } // namespace leasehold::internal

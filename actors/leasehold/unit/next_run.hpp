@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Decides when a unit of a pool runs next, from its schedule, its failures and
-// operators' triggers. This is a pure function.
+// The one planner. It decides when a unit of a pool runs next, from its
+// schedule, its failures and operators' triggers, and whether and for which
+// time a call outside of a pool runs. This is a pure function.
 #pragma once
 
 #include "leasehold/fleet/options.hpp"
-#include "leasehold/unit/past.hpp"
+#include "leasehold/unit/begin_run.hpp"
 
 namespace leasehold::internal {
 
@@ -74,14 +75,21 @@ struct unit_facts { // NOLINT(*.Padding): its fields are ordered by source.
   bool has_other_member = false;
   /// The unit has failed twice here, but not on some other member of the pool.
   bool has_sounder_peer = false;
+
+  // -- only for a call --------------------------------------------------------
+
+  const backend::row* record = nullptr;
+  /// This machine's time when the record had been read.
+  store_time own_time = {};
 };
 
 struct next_run {
-  enum class action : std::uint8_t { wait, run, mark };
+  /// Only a pool writes marks, and only a call is refused.
+  enum class action : std::uint8_t { wait, run, mark, refuse };
 
   action act = action::wait;
   /// For `wait` and `run`: when to decide again, if time alone can change the
-  /// decision.
+  /// decision. A call is made anew then, by its own clock.
   std::optional<store_time> until = {};
   /// For `wait`: an operator may end the wait early, so the unit's record must
   /// be polled.
@@ -101,6 +109,12 @@ struct next_run {
   bool discards_state = false;
   /// For `wait`: from when this member asks the others to take the unit.
   std::optional<store_time> offered = {};
+  /// For `run`: as in `planned_run`.
+  std::optional<calendar> times = {};
+  std::optional<store_time> owed = {};
+  sequel then = sequel::none;
+  /// For `refuse`.
+  failure refusal = {};
 };
 
 /// Adds to `facts` the operators' triggers that no run up to the token `last`
@@ -108,6 +122,13 @@ struct next_run {
 void add_triggers(const fleet::view& all, std::optional<std::int64_t> last,
                   unit_facts& facts);
 
+/// Plans for a pool.
 next_run plan_run(const run_rules& rules, const unit_facts& facts);
+
+/// Plans for a call, under its lease.
+next_run plan_run(const run_spec& call, const unit_facts& facts);
+
+/// What the SLOT needs of a plan to run.
+planned_run to_planned_run(next_run plan, unit_facts facts);
 
 } // namespace leasehold::internal

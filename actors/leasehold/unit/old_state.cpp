@@ -3,7 +3,6 @@
 
 #include "leasehold/identifier.hpp"
 #include "leasehold/schedule/due_text.hpp"
-#include "leasehold/schedule/period.hpp"
 
 namespace leasehold::internal {
 
@@ -32,6 +31,11 @@ std::string cause_of_refusal(const state_case& x) {
   }
 }
 
+store_time local_date_at(store_time now) {
+  auto dates = calendar::parse("day", now).value();
+  return dates.latest(dates.due_clock(now));
+}
+
 std::vector<offered_choice> choices_for(const state_case& x,
                                         old_state_rule given) {
   using choice = old_state_rule::choice;
@@ -54,8 +58,7 @@ std::vector<offered_choice> choices_for(const state_case& x,
         x.due ? "starts anew for each due time, without that checkpoint"
               : "starts anew after each success"};
       // A run for another time than today is not what `every` would do.
-      auto today = period_at("day", to_us(x.now)).value_or(period{});
-      if (!x.now || (x.due && x.due != to_time(today.due_us)))
+      if (!x.now || (x.due && x.due != local_date_at(*x.now)))
         return {anew, go_on};
       return {each_day, anew, go_on};
   }
@@ -87,7 +90,7 @@ state_kind kind_of(const state_case& x) {
     if (from.due == x.due)
       return state_kind::own;
     // A due time that has not come anywhere is from a clock that was ahead.
-    auto has_come = *from.due - std::chrono::hours{14} <= x.now;
+    auto has_come = *from.due - most_ahead <= x.now;
     return from.due > x.due && has_come ? state_kind::later
                                         : state_kind::earlier;
   }

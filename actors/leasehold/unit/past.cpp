@@ -46,9 +46,12 @@ void read_ledger(unit_past& past, const backend::row& record,
   add_history(x, entries);
   if (record.state_bytes && !x.origin.is_finished)
     past.unfinished_since = x.origin.since;
-  past.is_ledger_outdated = stored.origin != state_origin{}
-                            || stored.done != x.done
-                            || stored.horizon != x.horizon;
+  // A time is noted as dropped before its checkpoint is cleared.
+  if (auto due = x.origin.due; due && past.unfinished_since)
+    x.dropped.erase({*due, *due});
+  past.is_ledger_outdated
+    = stored.origin != state_origin{} || stored.done != x.done
+      || stored.dropped != x.dropped || stored.horizon != x.horizon;
   if (record.history)
     past.ledger = std::move(x);
 }
@@ -92,6 +95,8 @@ private:
     auto names_pool = x.ending == run_ending::scheduled && !x.note.pool.empty();
     if (names_pool || x.ending == run_ending::removed)
       past_.pool = x.note.pool;
+    if (x.ending == run_ending::removed || (x.due && !x.is_mark()))
+      past_.was_removed = x.is_mark();
     if (x.is_mark())
       add_mark(x);
     else

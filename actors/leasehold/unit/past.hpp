@@ -20,6 +20,8 @@ struct unit_past {
   /// The interval between the due time of the last scheduled run and the next
   /// due time.
   std::optional<duration> interval = {};
+  /// The unit was removed, and no run since has been for a due time.
+  bool was_removed = false;
 
   // -- the history ------------------------------------------------------------
 

@@ -46,6 +46,12 @@ step_result plan_draft::wait(std::optional<store_time> until, bool is_watched) {
   return step_result::decided;
 }
 
+step_result plan_draft::refuse(failure why) {
+  out.act = next_run::action::refuse;
+  out.refusal = std::move(why);
+  return step_result::decided;
+}
+
 step_result plan_draft::write_mark(run_ending ending, std::string detail) {
   out.act = next_run::action::mark;
   out.note.ending = ending;
@@ -59,6 +65,7 @@ step_result plan_draft::give_up(const history_entry& last) {
   out.note = last.note;
   out.note.pool = rules.pool.name;
   out.note.skipped = 0;
+  out.note.given_up_us = 0;
   return write_mark(run_ending::gave_up, last.note.detail);
 }
 

@@ -52,13 +52,15 @@ struct plan_draft {
     return wait(std::nullopt, true);
   }
 
+  step_result refuse(failure why);
+
   step_result write_mark(run_ending ending, std::string detail);
 
   /// Writes the mark that gives the unit up after the run `last`.
   step_result give_up(const history_entry& last);
 };
 
-// -- the steps, in their order ------------------------------------------------
+// -- the steps for a pool, in their order -------------------------------------
 
 /// Gives the unit up or quarantines it, if its failures call for that.
 step_result apply_failure_policy(plan_draft& plan);
@@ -71,5 +73,17 @@ step_result follow_rerun(plan_draft& plan);
 
 /// Starts a unit that is due, unless it backs off or is left to other members.
 void start_or_back_off(plan_draft& plan);
+
+// -- the steps for a call -----------------------------------------------------
+
+/// Chooses the due time of the run, if it has one, or refuses the call.
+step_result follow_call(plan_draft& plan, const run_spec& spec);
+
+/// The part of `follow_call` for the option `every`.
+step_result follow_offer(plan_draft& plan, const when::each_period& offer,
+                         const unit_ledger& ledger);
+
+/// Makes `due` the time that the call runs for.
+step_result aim_call_at(plan_draft& plan, store_time due);
 
 } // namespace leasehold::internal

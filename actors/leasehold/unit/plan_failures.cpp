@@ -22,13 +22,13 @@ constexpr duration offer_time = std::chrono::seconds{5};
 /// is due, the unit is given up if it has as many failures in a row as the
 /// policy allows attempts. Attempts are counted anew for each scheduled run, so
 /// a unit whose backoff outlasts its interval would otherwise never be given
-/// up.
+/// up. With `missed: all`, the unit stays at its time, and so its attempts do.
 failure_policy policy_after(const plan_draft& plan,
                             const history_entry& failed) {
   const auto& x = plan.standing;
   auto policy = plan.rules.policy;
-  auto is_next_due
-    = failed.next && plan.facts.now - x.due.offset >= failed.next;
+  auto is_next_due = failed.next && plan.facts.now - x.due.offset >= failed.next
+                     && plan.rules.pool.missed != fleet::missed_mode::all;
   if (is_next_due && x.counts.failures >= policy.attempts)
     policy.attempts = std::min(policy.attempts, x.counts.attempts);
   return policy;

@@ -1,360 +1,126 @@
 // SPDX-License-Identifier: Apache-2.0
-//
-// The step of `plan_run` that chooses the due time of a scheduled unit: whether
-// a time is run, resumed, waited for, skipped or given up.
-#include "leasehold/support/digest.hpp"
-#include "leasehold/unit/done.hpp"
-#include "leasehold/unit/plan_draft.hpp"
+#include "leasehold/unit/which_night.hpp"
+
+#include "leasehold/schedule/same_period.hpp"
 
 #include <algorithm>
-#include <utility>
 
 namespace leasehold::internal {
 
 namespace {
 
-// With `missed: skip`, a run may begin this long after its due time, but at
-// most half an interval after it.
-constexpr duration start_tolerance = std::chrono::minutes{1};
-// When the store's clock goes back, the due times that it had passed over
-// become due again, but only if the first of them is at most this far after the
-// schedule's next time. A clock that is far behind for a moment must not make
-// old due times due again.
-constexpr duration reopening_reach = std::chrono::days{7};
-// Once the pool's `deadline` for a due time has passed, a run that was stopped
-// is resumed only within this time of its stop.
+/// A run that was cut short counts as going on for this long.
 constexpr duration resume_tolerance = std::chrono::minutes{5};
 constexpr std::uint32_t most_counted_skips = 100;
 
-/// How long after each due time this unit starts, in whole milliseconds.
-duration jitter_of(std::string_view work_id, duration most) {
-  constexpr std::chrono::milliseconds step{1};
-  auto spread = static_cast<std::uint64_t>(most / step);
-  if (spread == 0)
-    return duration::zero();
-  return step * static_cast<std::int64_t>(digest_of(work_id) % spread);
+const unit_ledger& ledger_in(const unit_past& past) {
+  static const unit_ledger none;
+  return past.ledger ? *past.ledger : none;
 }
 
-class schedule_step {
-public:
-  schedule_step(plan_draft& plan, const fleet::schedule& times)
-    : plan_(plan), times_(times), pool_(plan.rules.pool), facts_(plan.facts),
-      last_(plan.facts.past.last), x_(plan.standing), known_(x_.due) {
-    known_.offset = jitter_of(facts_.work_id, pool_.jitter);
-    now_ = facts_.now - known_.offset;
-    skip_jitter_for(facts_.named);
-    if (x_.is_triggered)
-      skip_jitter_for(known_.tried);
-    due_ = latest_due(times_, now_);
-    next_ = next_due(times_, now_);
-  }
+/// The calendar of the time `due`, unless that is `times` and has it. `stored`
+/// is what the ledger says, and counts as `times` if it cannot be read.
+std::optional<calendar> other_calendar(const std::string& stored,
+                                       store_time due, const calendar& times) {
+  auto known = stored.empty() || stored == times.text()
+                 ? times
+                 : calendar::from_text(stored).value_or(times);
+  if (!known.has(due))
+    return calendar_for(std::move(known), due);
+  return known.has_same_times(times) ? std::nullopt : std::optional{known};
+}
 
-  step_result run() {
-    if (pool_.missed == fleet::missed_mode::once)
-      plan_.out.rule.schedule = times_.id();
-    auto former = std::exchange(known_.schedule, times_.id());
-    if (!known_.owed)
-      return put_on_schedule();
-    plan_.has_ended_round = has_used_up_attempts(x_.counts);
-    settle_covered_times();
-    note_missed_time();
-    // A time that an operator's trigger names gets a run of its own, unless it
-    // is the time that is due anyway, which gets an ordinary run.
-    if (auto time = plan_.named_time(owed() <= now_);
-        time && (time != due_ || owed() > due_)) {
-      known_.schedule = former;
-      return plan_.aim_at_named_time(*time);
-    }
-    auto is_changed
-      = former ? former != times_.id() : latest_due(times_, owed()) != owed();
-    tidy_settled_ranges();
-    if (is_changed && owed() > now_)
-      return follow_changed_schedule();
-    if (auto open = open_from(next_);
-        open < owed() && open - next_ <= reopening_reach)
-      return move_to(open, "the store's clock went back");
-    set_owed_time(x_, open_from(owed()));
-    if (owed() > now_)
-      return await_due_time();
-    return is_earlier_run_cut_short() ? resume_earlier_run() : take_due_time();
-  }
-
-  std::optional<store_time> deadline() const {
-    if (pool_.deadline <= duration::zero())
-      return std::nullopt;
-    return due_ + pool_.deadline;
-  }
-
-private:
-  // -- times ------------------------------------------------------------------
-
-  /// The pending due time. A unit that is not on the schedule yet owes the
-  /// next one.
-  store_time owed() const {
-    return known_.owed.value_or(next_);
-  }
-
-  store_time open_from(store_time time) const {
-    return first_open(known_, times_, time);
-  }
-
-  /// The last time at which a run may begin with `missed: skip`.
-  store_time latest_start() const {
-    return due_ + std::min(start_tolerance, (next_ - due_) / 2);
-  }
-
-  /// Whether the pool already had the unit at the due time.
-  bool was_known() const {
-    return facts_.known_since - known_.offset <= due_;
-  }
-
-  /// A trigger that names a pending due time cuts the unit's jitter delay
-  /// short, also if earlier due times are still pending.
-  void skip_jitter_for(std::optional<store_time> time) {
-    if (time && known_.owed <= time && time <= facts_.now)
-      now_ = std::max(now_, *time);
-  }
-
-  // -- bringing the standing up to date ---------------------------------------
-
-  /// Settles the due times that a success outside the schedule has done.
-  void settle_covered_times() {
-    auto covered = std::exchange(known_.covered, std::nullopt);
-    if (covered && covered >= owed())
-      settle(x_, {std::max(owed(), latest_due(times_, *covered)),
-                  next_due(times_, *covered)});
-  }
-
-  /// Fills in the time whose run was given up, for a record from an earlier
-  /// version of leasehold, which does not store it.
-  void note_missed_time() {
-    if (known_.missed || known_.is_named || !x_.counts.has_given_up)
-      return;
-    if (known_.tried >= owed() || facts_.success.began >= known_.tried)
-      return;
-    known_.missed = known_.tried;
-    if (facts_.past.has_spent_state && due_ < owed())
-      known_.missed = later_of(known_.tried, due_);
-  }
-
-  void tidy_settled_ranges() {
-    // If the unit was put on the schedule while the store's clock was ahead,
-    // move its starting point back to the present.
-    auto& all = known_.settled;
-    if (!known_.tried && all.size() == 1 && all.front().first > next_)
-      all.front() = {due_, due_};
-    merge_settled_ranges(known_, times_);
-  }
-
-  // -- a new unit, or a new schedule ------------------------------------------
-
-  /// Puts a unit on the schedule whose history names no pending due time. The
-  /// store decides whether the unit is due, because its record may show that an
-  /// earlier version of leasehold has already run it.
-  step_result put_on_schedule() {
-    if (facts_.refused == due_) {
-      if (!facts_.has_history)
-        return await_due_time();
-      settle(x_, {due_, next_});
-      return plan_.write_mark(run_ending::scheduled, {});
-    }
-    plan_.out.asked = due_;
-    plan_.out.rule.at_us = to_us(due_);
-    auto needs_attempt = pool_.missed == fleet::missed_mode::once
-                           ? !was_known()
-                           : now_ > latest_start();
-    if (needs_attempt)
-      plan_.out.rule.missed_us = to_us(due_);
-    if (!facts_.has_history)
-      return is_past_deadline() ? await_due_time() : aim_at_due_time();
-    settle(x_, {latest_due(times_, due_ - duration{1}), due_});
-    return plan_.write_mark(run_ending::scheduled, {});
-  }
-
-  /// The pending due time after a change of the schedule, which is normally the
-  /// new schedule's next one. There is an exception if a due time of the new
-  /// schedule has passed since the unit's last history entry. If the pool had
-  /// the unit by then, the unit runs for that passed time. Otherwise the old
-  /// pending time stays, provided that it is nearer to the passed time than to
-  /// the next one.
-  store_time time_after_change() const {
-    if (due_ <= facts_.past.seen)
-      return next_;
-    if (was_known())
-      return due_;
-    return owed() - due_ < next_ - owed() ? owed() : next_;
-  }
-
-  step_result follow_changed_schedule() {
-    return move_to(open_from(time_after_change()),
-                   "the schedule is now " + printable(times_.text()));
-  }
-
-  step_result move_to(store_time time, const std::string& cause) {
-    auto before = owed();
-    set_owed_time(x_, time);
-    return plan_.write_mark(run_ending::scheduled,
-                            cause + "; due at " + rfc3339(to_us(time))
-                              + (before == time
-                                   ? " as before"
-                                   : " instead of " + rfc3339(to_us(before))));
-  }
-
-  // -- before the due time ----------------------------------------------------
-
-  step_result await_due_time() {
-    if (!plan_.is_forced())
-      return plan_.wait(std::min(owed(), next_) + known_.offset,
-                        owed() > next_);
-    // A trigger before the next due time runs the unit for the due time that it
-    // has missed, if there is one.
-    if (known_.missed && known_.missed < known_.owed) {
-      set_tried_time(x_, known_.missed);
-      plan_.due = known_.missed;
-      plan_.next = known_.owed;
-    }
-    known_.is_named = false;
-    return step_result::go_on;
-  }
-
-  // -- a run for an earlier time ----------------------------------------------
-
-  /// Whether the last run is held, or has ended only a short while ago.
-  bool is_recent(const history_entry& run) const {
-    return !run.ended || plan_.is_within(resume_tolerance, *run.ended);
-  }
-
-  /// Whether the last run has failed by a fault of its work. A first crash and
-  /// a lost lease do not count.
-  bool has_work_failed(const history_entry& run) const {
-    if (run.ending == run_ending::crashed)
-      return x_.counts.failures > 1;
-    return facts_.past.failed
-           || (is_failure(run.ending) && run.ending != run_ending::lost);
-  }
-
-  /// Whether a run for an earlier due time would still be going on, had it not
-  /// been stopped or moved. Such a run is finished before the next due time is
-  /// taken.
-  bool is_earlier_run_cut_short() const {
-    if (!last_ || !last_->next || facts_.named)
-      return false;
-    auto is_earlier = last_->due == known_.tried && known_.tried < due_;
-    auto is_pending = known_.tried == known_.owed || x_.is_triggered;
-    if (!is_earlier || !is_pending || has_work_failed(*last_))
-      return false;
-    auto would_lose_state
-      = last_->note.is_afresh && facts_.past.unfinished_since
-        && pool_.missed == fleet::missed_mode::once && !deadline();
-    return would_lose_state || is_recent(*last_);
-  }
-
-  step_result resume_earlier_run() {
-    plan_.due = known_.tried;
-    plan_.next = known_.tried == owed() ? next_due(times_, owed()) : owed();
-    return step_result::go_on;
-  }
-
-  // -- at or after the due time -----------------------------------------------
-
-  /// Whether the run for the due time is held, or was only just cut short.
-  bool is_run_going_on() const {
-    if (known_.tried != due_ || !last_ || facts_.past.failed)
-      return false;
-    auto has_failed = last_->ended && last_->ending == run_ending::failed;
-    return !has_failed && is_recent(*last_);
-  }
-
-  bool is_past_deadline() const {
-    auto limit = deadline();
-    return limit && facts_.now > limit && !is_run_going_on()
-           && !plan_.is_forced();
-  }
-
-  /// Whether `missed: skip` forbids a run for the due time.
-  bool is_too_late_to_begin() const {
-    if (pool_.missed != fleet::missed_mode::skip || plan_.is_forced())
-      return false;
-    auto was_handed_over = last_ && last_->ending == run_ending::handed_over
-                           && last_->ended >= due_;
-    if (known_.tried == due_ || was_handed_over)
-      return false;
-    // A unit that has only waited for a permit is not too late.
-    auto was_busy = last_ && last_->ended > latest_start();
-    auto has_waited = facts_.is_queued || (facts_.batch == due_ && !was_busy);
-    return now_ > latest_start() && !has_waited;
-  }
-
-  /// Notes how many pending times before `end` get no run.
-  void count_skips(store_time end) {
-    auto& note = plan_.out.note;
-    for (auto time = owed(); time < end && note.skipped < most_counted_skips;
-         time = open_from(next_due(times_, time))) {
-      ++note.skipped;
-      note.skipped_us = to_us(owed());
-    }
-  }
-
-  step_result take_due_time() {
-    due_ = std::max(due_, owed());
-    auto is_settled = open_from(due_) != due_;
-    if (is_past_deadline() && known_.tried == due_ && !is_settled && last_)
-      return give_up_at_deadline();
-    auto is_missed = is_past_deadline() || is_too_late_to_begin();
-    count_skips(is_missed ? next_ : due_);
-    if (!is_missed && !is_settled)
-      return aim_at_due_time();
-    if (!is_settled)
-      known_.missed = due_;
-    set_owed_time(x_, open_from(next_));
-    return plan_.write_mark(run_ending::skipped,
-                            is_settled ? "the store's clock jumped ahead"
-                                       : "no run began in time");
-  }
-
-  step_result aim_at_due_time() {
-    set_tried_time(x_, due_);
-    known_.is_named = false;
-    known_.owed = due_;
-    plan_.due = due_;
-    plan_.next = next_;
-    return step_result::go_on;
-  }
-
-  step_result give_up_at_deadline() {
-    auto last = plan_.last_run();
-    last.note.detail
-      += "; gave up at its deadline of " + format_duration(pool_.deadline);
-    last.due = due_;
-    last.next = next_;
-    clear_attempts(x_.counts);
-    settle_missed(x_, {due_, next_});
-    x_.counts.has_given_up = true;
-    x_.counts.pause.reset();
-    return plan_.give_up(last);
-  }
-
-  plan_draft& plan_;
-  const fleet::schedule& times_;
-  const fleet::options& pool_;
-  const unit_facts& facts_;
-  const std::optional<history_entry>& last_;
-  standing& x_;
-  due_times& known_;
-  /// The store's time minus the unit's jitter, and the due times before and
-  /// after it.
-  store_time now_;
-  store_time due_;
-  store_time next_;
-};
+/// Whether the last run has failed by a fault of its work. A first crash and a
+/// lost lease do not count.
+bool has_work_failed(const plan_draft& plan, const history_entry& run) {
+  if (run.ending == run_ending::crashed)
+    return plan.standing.counts.failures > 1;
+  return plan.facts.past.failed
+         || (is_failure(run.ending) && run.ending != run_ending::lost);
+}
 
 } // namespace
 
-step_result follow_schedule(plan_draft& plan, const fleet::schedule& times) {
-  schedule_step step{plan, times};
-  auto result = step.run();
-  plan.deadline = step.deadline();
-  return result;
+open_times::open_times(const calendar& times, const unit_past& past,
+                       store_time limit, bool skips_done)
+  : times_(times), ledger_(ledger_in(past)), limit_(limit),
+    skips_done_(skips_done), last_done_(ledger_.done.last_until(limit)) {
+  if (!last_done_)
+    return;
+  if (auto other = other_calendar(ledger_.calendar, *last_done_, times))
+    after_change_ = same_period{*other, *last_done_, times}.first_after();
+}
+
+bool open_times::is_done(store_time time) const {
+  // Midnight in UTC may be yesterday's time of a schedule, and today's date.
+  auto is_other_work = time == after_change_ && time == last_done_;
+  return ledger_.done.contains(time) && !is_other_work;
+}
+
+bool open_times::is_left_out(store_time time) const {
+  return after_change_ && time != after_change_
+         && (time <= last_done_ || (time < after_change_ && times_.has(time)));
+}
+
+store_time open_times::from(store_time time) const {
+  if (after_change_ && is_left_out(time))
+    time = *after_change_;
+  while ((skips_done_ && is_done(time)) || ledger_.dropped.contains(time)
+         || time == ledger_.cancelled)
+    time = times_.next(time);
+  return time;
+}
+
+std::optional<store_time> open_times::first() const {
+  if (ledger_.is_damaged())
+    return std::nullopt;
+  // A time beyond the limit is from a clock that was ahead.
+  auto known = ledger_.owed <= limit_ ? ledger_.owed : std::nullopt;
+  auto unfinished = ledger_.unfinished_time();
+  if (!known)
+    known
+      = unfinished <= limit_ ? later_of(last_done_, unfinished) : last_done_;
+  if (known && ledger_.horizon && ledger_.has_forgotten(*known))
+    known = times_.next(*ledger_.horizon - duration{1});
+  return known.transform([this](store_time x) { return from(x); });
+}
+
+bool is_recent(const plan_draft& plan, const history_entry& run) {
+  return !run.ended || plan.is_within(resume_tolerance, *run.ended);
+}
+
+bool was_cut_short(const plan_draft& plan, bool at_any_age) {
+  const auto& last = plan.facts.past.last;
+  return last && !has_work_failed(plan, *last)
+         && (at_any_age || is_recent(plan, *last));
+}
+
+night choose_night(const plan_draft& plan, const calendar& times, bool runs_all,
+                   store_time owed, store_time now) {
+  auto due = times.latest(now);
+  if (owed <= now)
+    due = runs_all ? owed : std::max(due, owed);
+  const auto& past = plan.facts.past;
+  const auto& ledger = ledger_in(past);
+  auto begun = ledger.unfinished_time();
+  auto would_repeat = past.unfinished_since && !ledger.origin.calendar.empty();
+  if (!begun || begun == due || !(would_repeat || begun == owed))
+    return {due, due};
+  auto other = other_calendar(ledger.origin.calendar, *begun, times);
+  auto is_same_work = other && same_period{*other, *begun, times}.has(due);
+  return {is_same_work ? *begun : due, due};
+}
+
+void note_passed_times(plan_draft& plan, store_time owed, store_time end,
+                       const std::function<store_time(store_time)>& next_open) {
+  auto& note = plan.out.note;
+  for (auto time = owed; time < end && note.skipped < most_counted_skips;
+       time = next_open(time)) {
+    ++note.skipped;
+    note.skipped_us = to_us(owed);
+  }
+  if (owed < end && ledger_in(plan.facts.past).unfinished_time() == owed)
+    note.given_up_us = to_us(owed);
 }
 
 } // namespace leasehold::internal

@@ -24,7 +24,8 @@ struct run_settings {
   bool has_one_term = false;
 
   /// The options that describe the run, and what they amount to.
-  internal::run_request request{.is_from_shell = true};
+  internal::run_request request{.is_from_shell = true,
+                                .cannot_repeat = "the command starts once"};
   internal::run_spec spec;
 
   duration ttl = std::chrono::seconds{30};

@@ -8,7 +8,7 @@
 #include "leasehold/fleet/control.hpp"
 #include "leasehold/fleet/unit_list.hpp"
 #include "leasehold/identifier.hpp"
-#include "leasehold/schedule/period.hpp"
+#include "leasehold/schedule/calendar.hpp"
 #include "leasehold/session/source_parts.hpp"
 #include "leasehold/store/certificates.hpp"
 #include "leasehold/support/format.hpp"

@@ -3,6 +3,7 @@
 
 #include "leasehold/duration.hpp"
 #include "leasehold/identifier.hpp"
+#include "leasehold/schedule/calendar.hpp"
 #include "leasehold/schedule/local_zone.hpp"
 #include "leasehold/schedule/zones.hpp"
 #include "leasehold/support/text.hpp"
@@ -113,8 +114,7 @@ fallible<std::int64_t> parse_due(std::string_view text,
 fallible<std::int64_t> parse_past_due(std::string_view text,
                                       std::int64_t now_us) {
   auto got = parse_due(text);
-  // Today's date is up to 14 hours ahead of UTC.
-  if (got && duration{*got - now_us} > std::chrono::hours{14})
+  if (got && duration{*got - now_us} > most_ahead)
     return fail_with(ec::invalid_argument,
                      due_text(*got) + " lies ahead; name a time that has come");
   return got;

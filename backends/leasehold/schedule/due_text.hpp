@@ -20,6 +20,11 @@ inline std::string due_text(store_time due) {
   return due_text(to_us(due));
 }
 
+/// Formats a date, as in "2027-03-01".
+inline std::string date_text(std::chrono::sys_days date) {
+  return due_text(date).substr(0, 10);
+}
+
 /// Formats a time in this machine's zone, as in "2027-03-01 11:00 JST".
 std::string local_due_text(std::int64_t due_us);
 

@@ -4,6 +4,7 @@
 #include "leasehold/identifier.hpp"
 #include "leasehold/schedule/zones.hpp"
 #include "leasehold/support/digest.hpp"
+#include "leasehold/support/enum_names.hpp"
 #include "leasehold/support/text.hpp"
 
 #include <algorithm>
@@ -292,6 +293,8 @@ cron_line read_cron_line(std::string_view cron, std::string_view zone) {
 }
 
 } // namespace
+
+LEASEHOLD_ENUM_NAMES(missed_mode, "once", "skip", "all")
 
 struct schedule::rules {
   std::vector<cron_line> lines;
