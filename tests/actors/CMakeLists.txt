@@ -37,7 +37,7 @@ leasehold_add_test(fleet
           turns_test.cpp overtime_test.cpp shared_lock_test.cpp
           short_outage_test.cpp stop_order_test.cpp removal_test.cpp
           records_test.cpp endings_test.cpp fleet_takeover_test.cpp
-          periods_test.cpp lines_test.cpp stuck_work_test.cpp
+          periods_test.cpp lines_test.cpp stuck_work_test.cpp calendar_test.cpp
   LINK leasehold::testing
   LABELS unit)
 

@@ -65,6 +65,37 @@ BOOST_AUTO_TEST_CASE(
   BOOST_TEST((x.done.contains(night(2)) && !x.has_forgotten(night(-1))));
 }
 
+// contract 575
+BOOST_AUTO_TEST_CASE(a_ledger_keeps_its_calendars_and_its_dropped_nights) {
+  for (const auto* begun : {"0 2 * * * UTC", "day -18000"}) {
+    unit_ledger x{.origin = {.due = night(4), .calendar = begun},
+                  .calendar = "0 2 * * * UTC",
+                  .owed = night(4),
+                  .cancelled = night(3)};
+    x.done.insert(night(1));
+    x.dropped.insert(night(2));
+    BOOST_TEST((decode_ledger(encode_ledger(x)) == x));
+  }
+}
+
+// contract 575
+BOOST_AUTO_TEST_CASE(a_history_tells_the_dropped_nights_that_0_7_has_erased) {
+  std::vector<history_entry> entries{
+    {.number = 1, .ending = run_ending::stopped, .due = night(1)},
+    {.number = 2,
+     .ending = run_ending::succeeded,
+     .due = night(2),
+     .note = {.discarded_us = to_us(night(1))}}};
+  unit_ledger x{.number = 2};
+  add_history(x, entries);
+  BOOST_TEST(x.dropped.contains(night(1)));
+  entries.push_back(
+    {.number = 3, .ending = run_ending::failed, .due = night(1)});
+  x = {.number = 3};
+  add_history(x, entries);
+  BOOST_TEST(!x.dropped.contains(night(1)));
+}
+
 // contract 527
 BOOST_AUTO_TEST_CASE(a_full_history_without_a_ledger_knows_no_earlier_night) {
   std::vector<history_entry> entries;

@@ -63,16 +63,15 @@ std::optional<calendar> calendar_of_run(const planned_run& plan,
 }
 
 /// The time whose unfinished checkpoint the run clears, if only `again` is to
-/// run it from now on. An operator who puts an earlier time before a pool's
-/// pending one wants that to start anew.
+/// run it from now on. An operator who discards a pool's time for an earlier
+/// one has chosen that it starts anew.
 std::optional<store_time> dropped_time(const unit_past& past,
                                        const run_beginning& run) {
   auto time = past.due_of_state();
   auto due = time_if_set(run.note.due_us);
-  auto owed = past.standing.due.owed;
-  auto stays_pending = owed && time >= owed && due && time > due;
+  auto starts_anew = past.standing.due.owed && due && time > due;
   auto clears = run.state == run_beginning::state_step::clear;
-  return clears && time != due && !stays_pending ? time : std::nullopt;
+  return clears && time != due && !starts_anew ? time : std::nullopt;
 }
 
 /// `from` is the run that the checkpoint is from, once this one has begun.

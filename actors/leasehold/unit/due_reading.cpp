@@ -199,21 +199,20 @@ std::optional<calendar> calendar_in(const unit_ledger& ledger, store_time now) {
   return done ? calendar_for(std::move(known), *done) : known;
 }
 
-/// The times on a date for which a run has begun, as far as the ledger knows.
-std::set<store_time> times_begun_on(store_time midnight, const calendar& times,
-                                    const unit_ledger& ledger) {
+/// The times for which a run has begun, as far as the ledger knows, and which
+/// lie on a date in some zone.
+std::set<store_time> times_begun_near(store_time midnight,
+                                      const unit_ledger& ledger) {
+  const time_range near{midnight - most_ahead,
+                        midnight + date_margin - duration{1}};
   std::set<store_time> found;
-  auto add = [&](store_time due) {
-    if (calendar_for(times, due).value_or(times).date_of(due) == midnight)
-      found.insert(due);
-  };
-  if (auto due = ledger.unfinished_time())
-    add(*due);
+  if (auto due = ledger.unfinished_time();
+      due && *due >= near.first && *due <= near.last)
+    found.insert(*due);
   for (const auto* all : {&ledger.done, &ledger.dropped})
-    for (auto due = all->last_until(midnight + date_margin);
-         due && due >= midnight - most_ahead;
+    for (auto due = all->last_until(near.last); due && *due >= near.first;
          due = all->last_until(*due - duration{1}))
-      add(*due);
+      found.insert(*due);
   return found;
 }
 
@@ -233,15 +232,25 @@ std::optional<fallible<store_time>> time_by_ledger(const named_date& date,
   else if (!times->has_dates())
     own = names_no_time(date.text + " has a due time for each hour; name one, "
                         + "such as " + due_text(times->next(date.midnight)));
-  auto found = times_begun_on(date.midnight, *times, ledger);
+  std::set<store_time> found;
+  // Nothing tells the zone of a time from an earlier expression.
+  std::set<store_time> in_doubt;
+  for (auto due : times_begun_near(date.midnight, ledger))
+    if (auto its = calendar_for(times, due).value_or(*times);
+        its.date_of(due) == date.midnight)
+      found.insert(due);
+    else if (!its.has(due))
+      in_doubt.insert(due);
   auto first = found.empty() ? date.midnight : *found.begin();
   if (found.size() == 1 && (own || !times->has(first)))
     return first;
   if (!is_in_force)
     return std::nullopt;
-  if (own && !found.empty() && !found.contains(*own))
-    return name_one_of(date, found);
-  return own;
+  if (!own || found.contains(*own) || (found.empty() && in_doubt.empty()))
+    return own;
+  found.merge(in_doubt);
+  found.insert(*own);
+  return name_one_of(date, found);
 }
 
 } // namespace

@@ -156,7 +156,12 @@ void add_unaccounted(unit_ledger& to, const history_entry& run,
     from = {due};
   if (!from.since)
     from.since = if_set(run.began);
+  // A holder that has died just after it cleared the checkpoint has not begun
+  // that checkpoint's time anew.
+  auto stays_dropped = !due && from.due && to.dropped.contains(*from.due);
   to.begin(run.number, from);
+  if (stays_dropped)
+    to.dropped.insert(*from.due);
   if (is_success(run.ending))
     to.succeed(due, run.state_bytes != 0);
 }
