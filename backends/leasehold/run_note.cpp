@@ -339,6 +339,7 @@ run_note internal::with_start(run_note note, const run_note& start) {
   note.skipped = start.skipped;
   note.skipped_us = start.skipped_us;
   note.given_up_us = start.given_up_us;
+  note.every = start.every;
   note.discarded_us = start.discarded_us;
   note.standing = start.standing;
   note.is_afresh = start.is_afresh;

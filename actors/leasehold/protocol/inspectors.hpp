@@ -78,7 +78,8 @@ LEASEHOLD_INSPECT(run_note, ending, exit_code, signal, progress, detail, by,
                   reason, pool, rerun, due_us, next_us, period, late_after,
                   attempt, skipped, skipped_us, is_unstarted, is_overdue,
                   output, standing, is_afresh, list, is_removed, is_place,
-                  is_lock, discarded_us, is_dry_run, is_stuck)
+                  is_lock, discarded_us, is_dry_run, is_stuck, given_up_us,
+                  every)
 LEASEHOLD_INSPECT(prior, state, exit, holder_id, reason)
 
 namespace backend {
@@ -131,7 +132,7 @@ LEASEHOLD_INSPECT(resign, ticket, how)
 LEASEHOLD_INSPECT(run_pool)
 LEASEHOLD_INSPECT(pool_result, retired, dead)
 LEASEHOLD_INSPECT(stop_pool, how)
-LEASEHOLD_INSPECT(replace_work_ids, work_ids, how)
+LEASEHOLD_INSPECT(replace_work_ids, work_ids, how, due_us)
 LEASEHOLD_INSPECT(replaced_work_ids, added, removed)
 LEASEHOLD_INSPECT(get_active_slots)
 LEASEHOLD_INSPECT(active_slots, work_ids)
@@ -156,7 +157,7 @@ LEASEHOLD_INSPECT(member, id, number, pool, holder_id, contact, version, weight,
                   updated_us, drained, rerun, due_us, next_us, roster, schedule,
                   schedule_id, semaphore, stopping, late_after, only_triggered,
                   own_failures, is_succeeding, places, list, removals, problems,
-                  has_offers)
+                  has_offers, after, waiting, listed_us, completion)
 LEASEHOLD_INSPECT(transfer, from, number, to, due_us, discards)
 LEASEHOLD_INSPECT(wish, kind, subject, by, reason, since_us, until_us, stop,
                   units, is_exact)
