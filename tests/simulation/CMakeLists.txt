@@ -23,7 +23,9 @@ add_library(simulator STATIC
   fleet_users.cpp load_scene.cpp node.cpp peer_network.cpp simulation.cpp
   due_scene.cpp due_year_scene.cpp places_scene.cpp service_scene.cpp waits_scene.cpp users.cpp
   shares_scene.cpp day.cpp
-  day_scenes.cpp ways.cpp check_scene.cpp check_nights_scene.cpp)
+  day_scenes.cpp ways.cpp check_scene.cpp check_nights_scene.cpp
+  calendar_machine.cpp calendar/cron_rule.cpp calendar/oracle.cpp
+  calendar/scene.cpp)
 target_link_libraries(simulator
   PUBLIC proof_checker leasehold::testing
   PRIVATE leasehold_warnings)
@@ -81,6 +83,7 @@ add_scene(fleet 50 250 --scene fleet)
 add_scene(rolling_restart 50 200 --scene rolling)
 add_scene(entities 40 200 --scene entities)
 add_scene(due 5 25 --scene due)
+add_scene(calendar 24 1000 --scene calendar)
 add_scene(places 1 4 --scene places)
 add_scene(shares 40 1000 --scene shares)
 add_scene(waits 100 1000 --scene waits)

@@ -91,6 +91,12 @@
   X(skip_keeps_attempts, "a skipped night still awaits a retry")               \
   X(wrong_clock_is_final, "a clock that was ahead cancels later nights")       \
   X(clock_repeats_a_night, "what is done is due again after a step back")      \
+  X(call_skips_in_silence, "a call with every notes no times that it passes")  \
+  X(changed_zone_repeats, "a period that is done runs under a new expression") \
+  X(dropped_night_repeats,                                                     \
+    "a time without its checkpoint runs from the start")                       \
+  X(all_takes_the_latest, "missed: all begins with the newest time")           \
+  X(follower_does_not_wait, "a pool runs before the one that it follows")      \
   X(queue_is_jumped, "a free place goes to whoever asks first")                \
   X(place_is_freed_early, "a pool releases a place when its work starts")      \
   X(release_gives_up, "the end of a run is repeated for only 5 s")             \
@@ -144,6 +150,9 @@ inline constexpr bug first_entity_bug = bug::reply_comes_before_the_store;
 
 /// This and the next ones show in the scene "due".
 inline constexpr bug first_due_bug = bug::backoff_is_local;
+
+/// This and the next ones show in the scene "calendar".
+inline constexpr bug first_calendar_bug = bug::call_skips_in_silence;
 
 /// This and the next ones show in the scene "places".
 inline constexpr bug first_places_bug = bug::queue_is_jumped;

@@ -87,7 +87,8 @@ public:
     options.work_ids = {"pooled"};
     options.work = work;
     options.random = random;
-    options.fleet = {.name = "p", .schedule = fleet::schedule{"0 2 * * *"}};
+    options.fleet
+      = {.name = "p", .schedule = fleet::schedule{"0 2 * * *", "UTC"}};
     auto pool = *spawn_pool(sys, options);
     at.own(pool.address());
     return {spawn_pool_user(sys, at, pool, options.work_ids, 0)};

@@ -34,7 +34,6 @@ public:
   explicit due_scene(const run_options& how)
     : how_(how), luck_(dice{how.seed}.next()) {
     wanted_.work_ids = {"export", "invoices"};
-    wanted_.afresh = true;
     wanted_.timing = {.idle = 3s, .backoff = 4s, .grace = 1s};
     wanted_.failures = {.max_backoff = 16s,
                         .attempts = static_cast<std::uint32_t>(luck_.below(4)),
@@ -42,7 +41,7 @@ public:
     wanted_.max_held = static_cast<std::uint32_t>(luck_.below(2));
     wanted_.fleet = {.name = "nightly",
                      .share = static_cast<fleet::share_mode>(luck_.below(3)),
-                     .schedule = fleet::schedule{"0 2 * * *"},
+                     .schedule = fleet::schedule{"0 2 * * *", "UTC"},
                      .missed = static_cast<fleet::missed_mode>(luck_.below(2)),
                      .poll = 3s,
                      .jitter = luck_.chance(0.5) ? 20s : 0s};
@@ -160,8 +159,8 @@ private:
     switch (event) {
       case 0:
         wanted_.fleet.schedule.emplace(
-          std::array{"0 2 * * *", "1 2 * * *", "59 1 * * *"}.at(
-            luck_.below(3)));
+          std::array{"0 2 * * *", "1 2 * * *", "59 1 * * *"}.at(luck_.below(3)),
+          "UTC");
         [[fallthrough]];
       case 1:
         for (std::size_t i = 0; i < members; ++i)

@@ -3,8 +3,8 @@
 // The part of the scene "due" that has 400 nights of a cron job. Nights are
 // left out, made up and repeated. Locks and dry runs take the job's name, and
 // the process is killed at any step. Each call must start exactly if its night
-// is not done and no later night is unfinished, and find only its own
-// checkpoint.
+// is neither done nor has lost its checkpoint, and no later night is
+// unfinished. It must find only its own checkpoint.
 #include "leasehold/lock_actor.hpp"
 #include "leasehold/runner/runner.hpp"
 #include "leasehold/worker.hpp"
@@ -134,7 +134,8 @@ private:
     night_ = night;
     has_started_ = false;
     may_start_ = how != way::lock
-                 && (how == way::again || !done_.contains(night))
+                 && (how == way::again
+                     || !(done_.contains(night) || dropped_.contains(night)))
                  && state_.first <= night;
     // A kill follows one of the first few writes to the store.
     auto is_killed = luck_.chance(how >= way::dry_run ? 0.5 : 0.1);
@@ -183,8 +184,13 @@ private:
   void audit(const backend::operation& op, const backend::outcome&) {
     if (op.work_id != "job" || op.kind == backend::op_kind::read)
       return;
-    if (op.kind == backend::op_kind::annotate && !op.standing.empty())
+    if (op.kind == backend::op_kind::annotate && !op.standing.empty()
+        && internal::decode_note(op.note).due_us != 0) {
       done_.erase(night_);
+      dropped_.erase(night_);
+    }
+    if (op.kind == backend::op_kind::checkpoint && !op.state)
+      dropped_.insert(state_.first);
     if (op.kind == backend::op_kind::checkpoint)
       state_ = op.state ? std::pair{night_, op.state->front() - '0'}
                         : std::pair{0, 0};
@@ -208,6 +214,8 @@ private:
   bool has_started_ = false;
   std::int64_t writes_left_ = -1;
   std::set<int> done_;
+  /// The nights whose checkpoints were discarded.
+  std::set<int> dropped_;
   /// The night of the stored checkpoint, and its number of steps.
   std::pair<int, int> state_;
   stage world_;

@@ -97,7 +97,7 @@ private:
       x.max_held = static_cast<std::uint32_t>(luck_.below(3));
       x.rerun = rerun;
       if (by_cron)
-        x.fleet.schedule.emplace("* * * * *");
+        x.fleet.schedule.emplace("* * * * *", "UTC");
     }
     endure(130 * second);
     book_.failure_rate = 0;

@@ -101,12 +101,15 @@ struct mailroom {
 };
 
 /// In the place of the BACKEND: the driver, and the network behind it.
-class line : public internal::backend_impl::base {
+class line : public internal::backend_impl::base,
+             public internal::shares<const internal::store_facts> {
 public:
   line(caf::actor_config& cfg, environment& outside, std::size_t me,
-       std::shared_ptr<mailroom> mail)
-    : internal::backend_impl::base(cfg), outside_(outside), me_(me),
-      mail_(std::move(mail)) {
+       std::shared_ptr<mailroom> mail, bool is_in_memory)
+    : internal::backend_impl::base(cfg),
+      internal::shares<const internal::store_facts>{
+        {.is_in_memory = is_in_memory}},
+      outside_(outside), me_(me), mail_(std::move(mail)) {
     // nop
   }
 
@@ -254,8 +257,9 @@ public:
         if (outside_.now() < plan_.calm)
           occupy(time.count() * microsecond);
       };
-    auto store = internal::spawn_placed<line>(sys, internal::own_thread,
-                                              outside_, site_.me, mail_);
+    auto store
+      = internal::spawn_placed<line>(sys, internal::own_thread, outside_,
+                                     site_.me, mail_, plan_.has_clock_of_store);
     mail_->owner = internal::backend_impl{store};
     own(store);
     spawn_actors(backend_actor{mail_->owner});

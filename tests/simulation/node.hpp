@@ -57,6 +57,10 @@ struct node_plan {
   bool has_cron = false;
   ticks cron_delay = 0;
 
+  /// Whether a RUNNER takes the store's time for that of its machine, which is
+  /// otherwise the real time.
+  bool has_clock_of_store = false;
+
   /// May be null.
   std::shared_ptr<node_program> program;
 };

@@ -220,6 +220,26 @@ BUGS = {
         "actors/leasehold/unit/done.cpp",
         "if (first <= time",
         "if (!BUG && first <= time"),
+    "call_skips_in_silence": (
+        "actors/leasehold/unit/plan_offer.cpp",
+        "note_passed_times(",
+        "if (!BUG) note_passed_times("),
+    "changed_zone_repeats": (
+        "actors/leasehold/unit/which_night.cpp",
+        "if (!last_done_)",
+        "if (BUG || !last_done_)"),
+    "dropped_night_repeats": (
+        "actors/leasehold/unit/done.cpp",
+        "if (is_dropped(past, due))",
+        "if (!BUG && is_dropped(past, due))"),
+    "all_takes_the_latest": (
+        "actors/leasehold/unit/which_night.cpp",
+        "due = runs_all ?",
+        "due = runs_all && !BUG ?"),
+    "follower_does_not_wait": (
+        "actors/leasehold/unit/plan_prerequisites.cpp",
+        "if (!plan.rules.pool.after.empty()",
+        "if (!BUG && !plan.rules.pool.after.empty()"),
     "queue_is_jumped": (
         "actors/leasehold/waiting/whose_turn.cpp",
         "if (result.turns.empty())",

@@ -43,6 +43,9 @@ constexpr const char* usage
     "                crowd: 50 members with 10,000 units\n"
     "                entities: requests across a network that splits\n"
     "                due: 500 nights of failures, repairs and wrong clocks\n"
+    "                calendar: every, missed and after, with kills and "
+    "deploys;\n"
+    "                          for a single seed, it prints each run\n"
     "                places: 50 contenders for a semaphore of 3\n"
     "                shares: readers and writers of a lock, with stale lists\n"
     "                waits: loops, crowds and waiters that die\n"
@@ -54,7 +57,8 @@ constexpr const char* usage
     "  --only TEXT   of the table, only the runs whose name contains this\n"
     "  --store       sqlite: the real one, which has to do what memory does\n"
     "  --times N     run each seed so often, and compare what happened\n"
-    "  --hashes FILE add a hash of each seed's store calls and their bytes, to\n"
+    "  --hashes FILE add a hash of each seed's store calls and their bytes, "
+    "to\n"
     "                compare two builds\n"
     "  --save FILE   write the history of the last seed, for leasehold-check\n"
     "  --bug NAME    plant a mistake, and count the seeds until it is found\n"
@@ -111,12 +115,14 @@ run_options options_for(const settings& how, std::uint64_t seed) {
   run_options result;
   result.seed = seed;
   result.only = how.only;
+  result.tells = how.first == how.last;
   result.scene = planted >= first_shares_bug     ? "shares"
                  : planted >= first_waits_bug    ? "waits"
                  : planted >= first_check_bug    ? "check"
                  : planted >= first_service_bug  ? "service"
                  : planted >= first_ordinary_bug ? "ordinary"
                  : planted >= first_places_bug   ? "places"
+                 : planted >= first_calendar_bug ? "calendar"
                  : planted >= first_due_bug      ? "due"
                  : planted >= first_entity_bug   ? "entities"
                  : planted >= first_fleet_bug    ? "fleet"
@@ -304,7 +310,7 @@ int main(int argc, char** argv) {
                    || value == "places" || value == "service"
                    || value == "check" || value == "table"
                    || value == "ordinary" || value == "waits"
-                   || value == "shares")) {
+                   || value == "shares" || value == "calendar")) {
       how.scene = value;
     } else if (name == "--only" && !value.empty()) {
       how.only = value;

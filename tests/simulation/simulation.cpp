@@ -114,6 +114,8 @@ run_report simulate(const run_options& how) {
     return simulate_entities(how);
   if (how.scene == "due")
     return simulate_due(how);
+  if (how.scene == "calendar")
+    return simulate_calendar(how);
   if (how.scene == "waits")
     return simulate_waits(how);
   if (how.scene == "shares")

@@ -30,6 +30,9 @@ struct run_options {
 
   /// The scene "table" plays only the runs whose name contains this.
   std::string only;
+
+  /// The scene "calendar" puts all that has happened into its figures.
+  bool tells = false;
 };
 
 struct run_report {
@@ -52,6 +55,8 @@ run_report simulate_load(run_options how);
 run_report simulate_entities(run_options how);
 
 run_report simulate_due(const run_options& how);
+
+run_report simulate_calendar(const run_options& how);
 
 run_report simulate_places(const run_options& how);
 

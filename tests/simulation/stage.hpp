@@ -120,6 +120,29 @@ public:
     stop(i);
   }
 
+  /// Stops or kills a process, and leaves its place empty.
+  void switch_off(std::size_t i, bool kills) {
+    auto& x = places_[i];
+    x.again = false;
+    if (kills && x.now)
+      end(x);
+    else
+      stop(i);
+  }
+
+  /// Starts a process if its place is empty, or when a stop has made it so.
+  void switch_on(std::size_t i) {
+    if (!places_[i].now)
+      start(i);
+    else if (places_[i].stopping)
+      restart(i);
+  }
+
+  bool has_processes() const {
+    return std::ranges::any_of(places_,
+                               [](auto& x) { return x.now != nullptr; });
+  }
+
   /// Starts a fault. A fault of the network or the store lasts until
   /// `environment::end` is called.
   void begin(const fault& x) {

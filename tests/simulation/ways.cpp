@@ -353,7 +353,7 @@ public:
   }
 
   static void scheduled(pool_options& x) {
-    x.fleet.schedule.emplace("1 8 * * *");
+    x.fleet.schedule.emplace("1 8 * * *", "UTC");
     x.failures.attempts = 1;
   }
 
