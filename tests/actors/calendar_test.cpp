@@ -413,6 +413,65 @@ BOOST_AUTO_TEST_CASE(a_pool_does_not_repeat_a_date_at_its_new_hour) {
   BOOST_TEST(pool_at("03-02 03:59:30", "0 4 * * *") == "03-02 04:00");
 }
 
+// contract 578
+BOOST_AUTO_TEST_CASE(a_month_of_version_0_7_stays_done_when_its_day_changes) {
+  // Neither it nor a named time stores an expression.
+  call_at("05-01 00:01", {.due = time_at("05-01 00:00"), .afresh = true});
+  BOOST_TEST(call_at("05-05 00:01", {.every = "TZ=UTC 0 0 5 * *"})
+             == "not_due");
+}
+
+// contract 577, 578
+BOOST_AUTO_TEST_CASE(a_backlog_outlasts_a_make_up_and_a_new_expression) {
+  call_at("03-01 03:00", each_night);
+  call_at("03-02 03:00", each_night, {end::bare_stop});
+  call_at("03-04 12:00", {.due = time_at("03-04 02:00"), .afresh = true});
+  BOOST_TEST(
+    call_at("03-05 05:00", {.every = "TZ=UTC 0 4 * * *", .missed = all})
+    == "03-02 02:00, 03-03 04:00, 03-05 04:00");
+}
+
+// contract 576, 578
+BOOST_AUTO_TEST_CASE(a_pool_knows_a_make_up_under_its_earlier_expression) {
+  pool_at("03-01 01:59:30", "0 2 * * *");
+  call_at("03-03 03:00", {.due = time_at("03-03 02:00"), .afresh = true});
+  BOOST_TEST(pool_at("03-03 03:59:30", "0 4 * * *") == "");
+  BOOST_TEST(short_text(last_note().skipped_us) == "03-02 02:00");
+  BOOST_TEST(pool_at("03-04 03:59:30", "0 4 * * *") == "03-04 04:00");
+}
+
+// contract 578
+BOOST_AUTO_TEST_CASE(an_evening_that_has_failed_is_not_the_next_date) {
+  const run_request evening{.every = "TZ=America/New_York 0 20 * * *"};
+  call_at("01-20 01:01", evening, {end::fail});
+  go_to("01-20 14:00");
+  auto spec = internal::resolve(daily, present()).value();
+  std::get<internal::when::each_period>(spec.when).times
+    = calendar::of_dates(-5h);
+  spec.call_at(present());
+  attempt(spec, end::ok);
+  BOOST_TEST(jobs.at("w").info.date == "2027-01-20");
+  BOOST_TEST(short_text(last_note().given_up_us) == "01-20 01:00");
+  BOOST_TEST(call_at("01-21 01:01", evening) == "not_due");
+}
+
+// contract 579
+BOOST_AUTO_TEST_CASE(a_run_by_hand_does_not_make_a_job_new_to_its_pool) {
+  call_at("03-01 02:00", daily);
+  call_at("03-01 12:00", {});
+  BOOST_TEST(pool_at("03-02 02:10", "0 2 * * *") == "03-02 02:00");
+}
+
+// contract 577
+BOOST_AUTO_TEST_CASE(a_unit_has_not_missed_the_times_while_it_was_removed) {
+  next.fleet.missed = all;
+  pool_at("03-01 01:59:30", "0 2 * * *");
+  go_to("03-03 12:00");
+  fleet::declare_removed(admin, {.work_ids = {"w"}}, waiting).value();
+  BOOST_TEST(pool_at("03-20 12:00", "0 2 * * *")
+             == "03-02 02:00, 03-03 02:00, 03-20 02:00");
+}
+
 // contract 579
 BOOST_AUTO_TEST_CASE(a_job_moves_between_every_and_a_pool_without_a_gap) {
   call_at("03-01 02:00", daily);

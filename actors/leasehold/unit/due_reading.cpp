@@ -307,11 +307,11 @@ fallible<store_time> read_date(store_time midnight, const fleet::view& all,
   auto now = to_time(all.now_us);
   auto past = past_of(record, now);
   auto is_in_pool
-    = !past.was_removed
+    = !past.off_list
       && unit_reporter{all}.member_for(record.work_id, &record) != nullptr;
   if (past.ledger && !is_in_pool)
     if (auto due = time_by_ledger({night_name(midnight), midnight},
-                                  *past.ledger, now, !past.was_removed))
+                                  *past.ledger, now, !past.off_list))
       return std::move(*due);
   return read_date_in_pool(midnight, all, record);
 }

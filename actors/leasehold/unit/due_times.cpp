@@ -95,6 +95,21 @@ void settle(standing& x, scheduled_time time) {
   add_settled(x.due, time.due);
 }
 
+void settle_later_times(due_times& x, time_range times) {
+  auto& all = x.settled;
+  auto overlaps = [times](const time_range& other) {
+    return other.first <= times.last && times.first <= other.last;
+  };
+  // All times before the first range count as settled. One place stays free for
+  // the pending time, since full ranges are joined.
+  if (all.empty() || times.first <= all.front().last
+      || all.size() + 1 >= unit_standing::max_stretches
+      || std::ranges::any_of(all, overlaps))
+    return;
+  all.insert(std::ranges::upper_bound(all, times.first, {}, &time_range::first),
+             times);
+}
+
 void settle_missed(standing& x, scheduled_time time) {
   settle(x, time);
   x.due.missed = if_set(time.due);

@@ -45,6 +45,9 @@ void set_named_time(standing& x, store_time due, bool is_undone);
 /// next one to run for.
 void settle(standing& x, scheduled_time time);
 
+/// Records that times after the pending one need no run, if there is room.
+void settle_later_times(due_times& x, time_range times);
+
 /// As `settle`, for a due time that has had no success. It is also recorded as
 /// missed.
 void settle_missed(standing& x, scheduled_time time);

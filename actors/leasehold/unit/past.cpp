@@ -95,13 +95,22 @@ private:
     auto names_pool = x.ending == run_ending::scheduled && !x.note.pool.empty();
     if (names_pool || x.ending == run_ending::removed)
       past_.pool = x.note.pool;
-    if (x.ending == run_ending::removed || (x.due && !x.is_mark()))
-      past_.was_removed = x.is_mark();
+    note_list(x, names_pool);
     if (x.is_mark())
       add_mark(x);
     else
       add_run(x);
     note_end_of_round(x);
+  }
+
+  void note_list(const history_entry& x, bool names_pool) {
+    auto& off = past_.off_list;
+    if (x.ending == run_ending::removed)
+      off = {off ? off->first : x.began, store_time::max()};
+    else if (x.due && !x.is_mark())
+      off.reset();
+    else if (off && names_pool)
+      off->last = std::min(off->last, x.began);
   }
 
   /// Takes the losses out of the failure counts. Each of them seemed to have

@@ -20,8 +20,9 @@ struct unit_past {
   /// The interval between the due time of the last scheduled run and the next
   /// due time.
   std::optional<duration> interval = {};
-  /// The unit was removed, and no run since has been for a due time.
-  bool was_removed = false;
+  /// If the unit was removed, and no run since has been for a due time: from
+  /// when it was off its list, and until when, or else `store_time::max()`.
+  std::optional<time_range> off_list = {};
 
   // -- the history ------------------------------------------------------------
 

@@ -22,8 +22,8 @@ public:
     : plan_(plan), facts_(plan.facts), offer_(offer), ledger_(ledger),
       times_(offer.times), now_(times_.due_clock(offer.called)),
       present_(offer.present.due),
-      limit_(std::max(facts_.now, offer.called) + most_ahead),
-      open_(times_, facts_.past, limit_, true),
+      open_(times_, facts_.past,
+            std::max(facts_.now, offer.called) + most_ahead),
       owed_(open_.first().value_or(present_)) {
     // nop
   }
@@ -40,9 +40,13 @@ public:
       return aim_at(*begun, sequel::after_any_end);
     if (!open)
       return plan_.refuse(unless_clock_is_slow(std::move(open.error())));
-    note_passed_times(
-      plan_, owed_, std::min(chosen.due, chosen.stands_for),
-      [this](store_time time) { return open_.from(times_.next(time)); });
+    auto end = std::min(chosen.due, chosen.stands_for);
+    // A time of an earlier calendar may be stored as later than the next date.
+    if (owed_ <= now_ && chosen.due != owed_ && !times_.has(owed_))
+      end = std::max(end, owed_ + duration{1});
+    note_passed_times(plan_, owed_, end, [this](store_time time) {
+      return open_.from(times_.next(time));
+    });
     return aim_at(chosen.due,
                   is_earlier ? sequel::after_success : sequel::none);
   }
@@ -79,19 +83,6 @@ private:
 
   // -- the time of the call ---------------------------------------------------
 
-  /// The success under another calendar that leaves out the time of the call.
-  std::optional<store_time> success_in_its_place() const {
-    if (open_.is_left_out(present_))
-      return open_.last_done();
-    if (present_ >= owed_)
-      return std::nullopt;
-    // The call has waited for so long that its own calendar has a later
-    // success.
-    auto before = times_.latest(present_ - duration{1});
-    auto near = ledger_.done.last_until(times_.next(present_) - duration{1});
-    return near > before && near != present_ ? near : std::nullopt;
-  }
-
   fallible<> check_present() const {
     if (offer_.present.again)
       return {};
@@ -108,7 +99,7 @@ private:
                        formatted("the run of {} for {} was cancelled; to run "
                                  "it all the same, {}",
                                  title, night_name(present_), use_again));
-    if (auto done = success_in_its_place())
+    if (auto done = open_.success_in_place_of(present_))
       return fail_with(
         ec::not_due,
         formatted("{} has succeeded for {} under another expression or zone, "
@@ -132,11 +123,13 @@ private:
   step_result aim_at(store_time due, sequel then) {
     auto& out = plan_.out;
     out.times = times_;
-    auto known = ledger_.owed && ledger_.owed <= limit_ ? ledger_.owed
-                                                        : open_.last_done();
-    // A run that is only finished leaves the times before it pending.
-    out.owed = later_of(
-      known, then == sequel::after_any_end ? std::min(due, owed_) : due);
+    // A run that is only finished leaves the times before it pending, and one
+    // for a time that has passed reopens no other.
+    auto known = later_of(open_.ledger_owed(), open_.last_done());
+    if (then == sequel::after_any_end)
+      out.owed = later_of(known, std::min(due, owed_));
+    else
+      out.owed = owed_ <= now_ ? due : later_of(known, due);
     out.then = then;
     return aim_call_at(plan_, due);
   }
@@ -149,8 +142,6 @@ private:
   /// The time of the call, and the due time before it.
   const store_time now_;
   const store_time present_;
-  /// Later times are from a clock that was ahead.
-  const store_time limit_;
   const open_times open_;
   const store_time owed_;
 };

@@ -58,9 +58,10 @@ public:
     plan_.has_ended_round = has_used_up_attempts(x_.counts);
     settle_covered_times();
     note_missed_time();
+    skip_times_off_list();
     const auto& settled = known_.settled;
-    read_ledger_until(settled.empty() ? store_time{} : settled.back().last,
-                      runs_all());
+    read_ledger(settled.empty() ? store_time{}
+                                : std::min(settled.back().last, owed()));
     // A time that an operator's trigger names gets a run of its own, unless it
     // is the time that is due anyway, which gets an ordinary run.
     if (auto time = plan_.named_time(owed() <= now_);
@@ -100,15 +101,13 @@ private:
     return known_.owed.value_or(next_);
   }
 
-  /// A unit that has come back on the list has not missed the times between.
   bool runs_all() const {
-    return pool_.missed == fleet::missed_mode::all && !facts_.past.was_removed;
+    return pool_.missed == fleet::missed_mode::all;
   }
 
-  /// Sets `open_`. Later successes than `limit` are not the schedule's.
-  const open_times& read_ledger_until(store_time limit, bool skips_done) {
-    return open_.emplace(calendar_, facts_.past,
-                         std::min(limit, facts_.now + most_ahead), skips_done);
+  const open_times& read_ledger(std::optional<store_time> place) {
+    return open_.emplace(calendar_, facts_.past, facts_.now + most_ahead,
+                         place);
   }
 
   /// The first time from `time` on that is open by both the standing and the
@@ -116,7 +115,8 @@ private:
   store_time open_from(store_time time) const {
     for (;;) {
       auto unsettled = first_open(known_, times_, time);
-      time = open_ ? std::max(open_->from(unsettled), unsettled) : unsettled;
+      time = open_ ? std::max(open_->from(unsettled, runs_all()), unsettled)
+                   : unsettled;
       if (time == unsettled)
         return time;
     }
@@ -145,9 +145,43 @@ private:
   /// `missed: all`, no run stands for another time than its own.
   void settle_covered_times() {
     auto covered = std::exchange(known_.covered, std::nullopt);
-    if (covered && (runs_all() ? covered == owed() : covered >= owed()))
-      settle(x_, {std::max(owed(), latest_due(times_, *covered)),
-                  next_due(times_, *covered)});
+    if (!covered || covered < owed())
+      return;
+    auto last = std::max(owed(), latest_due(times_, *covered));
+    if (runs_all() && covered != owed()) {
+      // Members of version 0.7 would run the latest time, whatever the ledger
+      // says.
+      if (covered == due_ && is_done(facts_.past, due_))
+        settle_later_times(known_, {due_, due_});
+      return;
+    }
+    const auto& open = read_ledger(std::nullopt);
+    note_passed_times(plan_, open.from(owed()), last, [&](store_time time) {
+      return open.from(next_due(times_, time));
+    });
+    // A time of an earlier schedule leaves out its period, once it is settled.
+    if (is_done(facts_.past, *covered) && is_of_earlier_schedule(*covered))
+      last = *covered;
+    settle(x_, {last, next_due(times_, *covered)});
+  }
+
+  bool is_of_earlier_schedule(store_time time) const {
+    const auto& ledger = facts_.past.ledger;
+    auto earlier = calendar::from_text(ledger ? ledger->calendar : "");
+    return earlier && earlier->has(time) && !calendar_.has(time);
+  }
+
+  /// A unit that has come back on the list has not missed the times between,
+  /// except for the last.
+  void skip_times_off_list() {
+    const auto& off = facts_.past.off_list;
+    if (!runs_all() || !off)
+      return;
+    auto back = latest_due(times_, std::min(off->last, now_));
+    const time_range between{next_due(times_, off->first),
+                             latest_due(times_, back - duration{1})};
+    if (between.first <= between.last)
+      settle_later_times(known_, between);
   }
 
   /// Fills in the time whose run was given up, for a record from an earlier
@@ -175,32 +209,58 @@ private:
 
   /// Puts a unit on the schedule whose history names no pending due time.
   step_result put_on_schedule() {
-    const auto& open = read_ledger_until(store_time::max(), true);
-    auto is_new = facts_.past.was_removed || (last_ && !last_->due);
+    const auto& open = read_ledger(std::nullopt);
+    // A pool without a schedule has done the work in its own way since.
+    auto is_new
+      = facts_.past.off_list || (last_ && !last_->due && last_->rerun);
     auto first = is_new ? std::nullopt : open.first();
     if (!first)
       return ask_store(false);
-    auto done = open.last_done();
-    if (done > first && !runs_all())
-      first = open.from(done.value_or(*first));
+    auto next_open
+      = [&](store_time time) { return open.from(next_due(times_, time)); };
+    if (auto last = last_success_outside(open);
+        last && *last > *first && calendar_.latest(*last) >= *first
+        && !runs_all()) {
+      note_passed_times(plan_, *first, latest_due(times_, *last), next_open);
+      first = next_open(*last);
+    }
     if (!facts_.has_history)
       return go_on_without_history(*first);
-    settle(x_, {done && done < first ? *done
-                                     : latest_due(times_, *first - duration{1}),
-                *first});
-    return plan_.write_mark(run_ending::scheduled, {});
+    // The ledger is read up to the last settled time from now on.
+    auto passed = open.done_before(*first);
+    settle(x_,
+           {passed.value_or(latest_due(times_, *first - duration{1})), *first});
+    return plan_.write_mark(run_ending::scheduled,
+                            plan_.out.note.skipped == 0
+                              ? ""
+                              : "a later time had succeeded outside the pool");
+  }
+
+  /// The newest time that a run outside of the schedule has done, or the start
+  /// of the last run, if that had no time and has succeeded.
+  std::optional<store_time> last_success_outside(const open_times& open) const {
+    auto done = open.done_before(store_time::max());
+    auto is_plain = last_ && !last_->due && is_success(last_->ending)
+                    && !last_->note.is_lock && last_->began <= facts_.now;
+    return is_plain ? later_of(done, last_->began) : done;
   }
 
   /// Without a history, only this member knows which time it has given up.
   step_result go_on_without_history(store_time first) {
-    if (!runs_all())
-      return first > due_ ? await_due_time() : ask_store(true);
+    if (!runs_all()) {
+      if (first > due_)
+        return await_due_time();
+      take_time(first);
+      return ask_store(true);
+    }
     if (facts_.refused && facts_.refused >= first)
       first = open_from(next_due(times_, *facts_.refused));
     first = first_in_time(first);
     if (first > now_)
       return await_due_time();
     take_time(first);
+    // A refusal by the store would count as giving the time up.
+    plan_.out.rule = {};
     plan_.out.asked = due_;
     return aim_at_due_time();
   }

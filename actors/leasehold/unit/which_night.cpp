@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/unit/which_night.hpp"
 
+#include "leasehold/schedule/due_text.hpp"
 #include "leasehold/schedule/same_period.hpp"
 
 #include <algorithm>
+#include <ranges>
+#include <vector>
 
 namespace leasehold::internal {
 
@@ -12,22 +15,36 @@ namespace {
 /// A run that was cut short counts as going on for this long.
 constexpr duration resume_tolerance = std::chrono::minutes{5};
 constexpr std::uint32_t most_counted_skips = 100;
+/// How many successes around a time are looked at for one in its period.
+constexpr std::size_t most_nearby_times = 100;
 
 const unit_ledger& ledger_in(const unit_past& past) {
   static const unit_ledger none;
   return past.ledger ? *past.ledger : none;
 }
 
-/// The calendar of the time `due`, unless that is `times` and has it. `stored`
-/// is what the ledger says, and counts as `times` if it cannot be read.
-std::optional<calendar> other_calendar(const std::string& stored,
-                                       store_time due, const calendar& times) {
-  auto known = stored.empty() || stored == times.text()
-                 ? times
-                 : calendar::from_text(stored).value_or(times);
-  if (!known.has(due))
-    return calendar_for(std::move(known), due);
-  return known.has_same_times(times) ? std::nullopt : std::optional{known};
+/// The period of the time `due`, unless it is a time of the calendar `times`.
+/// `stored` is the calendar that the ledger has for it, and counts as `times`
+/// if it is missing.
+std::optional<same_period> foreign_period(const unit_past& past,
+                                          const std::string& stored,
+                                          store_time due,
+                                          const calendar& times) {
+  auto known = stored == times.text() ? times : calendar::from_text(stored);
+  if (known) {
+    if (known->has(due) && known->has_same_times(times))
+      return std::nullopt;
+    return same_period{calendar_for(known, due).value_or(times), due, times};
+  }
+  if (times.has(due))
+    return std::nullopt;
+  // West of UTC, midnight is either a date or a time of the evening before.
+  const auto& last = past.last;
+  auto is_evening = last && last->due == due
+                    && (last->next || times.date_of(last->began) < due);
+  if (is_midnight(due) && times.date_of(due) < due && !is_evening)
+    due += std::chrono::hours{12};
+  return same_period{times, due, times};
 }
 
 /// Whether the last run has failed by a fault of its work. A first crash and a
@@ -42,13 +59,18 @@ bool has_work_failed(const plan_draft& plan, const history_entry& run) {
 } // namespace
 
 open_times::open_times(const calendar& times, const unit_past& past,
-                       store_time limit, bool skips_done)
-  : times_(times), ledger_(ledger_in(past)), limit_(limit),
-    skips_done_(skips_done), last_done_(ledger_.done.last_until(limit)) {
+                       store_time limit, std::optional<store_time> place)
+  : times_(times), past_(past), ledger_(ledger_in(past)), limit_(limit) {
+  last_done_ = ledger_.done.last_until(
+    std::min(place.value_or(ledger_owed().value_or(limit)), limit));
   if (!last_done_)
     return;
-  if (auto other = other_calendar(ledger_.calendar, *last_done_, times))
-    after_change_ = same_period{*other, *last_done_, times}.first_after();
+  if (auto period = foreign_period(past, ledger_.calendar, *last_done_, times))
+    after_change_ = period->first_after();
+}
+
+std::optional<store_time> open_times::ledger_owed() const {
+  return ledger_.owed <= limit_ ? ledger_.owed : std::nullopt;
 }
 
 bool open_times::is_done(store_time time) const {
@@ -57,16 +79,43 @@ bool open_times::is_done(store_time time) const {
   return ledger_.done.contains(time) && !is_other_work;
 }
 
-bool open_times::is_left_out(store_time time) const {
+bool open_times::is_before_change(store_time time) const {
   return after_change_ && time != after_change_
          && (time <= last_done_ || (time < after_change_ && times_.has(time)));
 }
 
-store_time open_times::from(store_time time) const {
-  if (after_change_ && is_left_out(time))
+std::optional<store_time>
+open_times::success_in_period_of(store_time time) const {
+  auto before = times_.latest(time - duration{1});
+  auto after = times_.next(time);
+  // A date may be stored up to a day before or after its time in a schedule.
+  auto margin = after - before > std::chrono::days{1} ? std::chrono::days{1}
+                                                      : duration::zero();
+  std::vector<store_time> near;
+  for (auto done = ledger_.done.last_until(after + margin);
+       done && *done >= before - margin && near.size() < most_nearby_times;
+       done = ledger_.done.last_until(*done - duration{1}))
+    near.push_back(*done);
+  // The closer the times of a calendar are, the shorter is the period.
+  std::ranges::sort(near, {}, [time](store_time x) { return abs(x - time); });
+  for (auto done : near | std::views::take(3))
+    if (!times_.has(done))
+      if (auto period = foreign_period(past_, ledger_.calendar, done, times_);
+          period && period->has(time))
+        return done;
+  return std::nullopt;
+}
+
+std::optional<store_time>
+open_times::success_in_place_of(store_time time) const {
+  return is_before_change(time) ? last_done_ : success_in_period_of(time);
+}
+
+store_time open_times::from(store_time time, bool skips_done) const {
+  if (after_change_ && is_before_change(time))
     time = *after_change_;
-  while ((skips_done_ && is_done(time)) || ledger_.dropped.contains(time)
-         || time == ledger_.cancelled)
+  while (ledger_.dropped.contains(time) || time == ledger_.cancelled
+         || (skips_done && (is_done(time) || success_in_period_of(time))))
     time = times_.next(time);
   return time;
 }
@@ -74,8 +123,7 @@ store_time open_times::from(store_time time) const {
 std::optional<store_time> open_times::first() const {
   if (ledger_.is_damaged())
     return std::nullopt;
-  // A time beyond the limit is from a clock that was ahead.
-  auto known = ledger_.owed <= limit_ ? ledger_.owed : std::nullopt;
+  auto known = ledger_owed();
   auto unfinished = ledger_.unfinished_time();
   if (!known)
     known
@@ -97,18 +145,28 @@ bool was_cut_short(const plan_draft& plan, bool at_any_age) {
 
 night choose_night(const plan_draft& plan, const calendar& times, bool runs_all,
                    store_time owed, store_time now) {
-  auto due = times.latest(now);
-  if (owed <= now)
-    due = runs_all ? owed : std::max(due, owed);
   const auto& past = plan.facts.past;
   const auto& ledger = ledger_in(past);
   auto begun = ledger.unfinished_time();
+  auto period_of = [&](store_time due) {
+    return foreign_period(
+      past, due == begun ? ledger.origin.calendar : ledger.calendar, due,
+      times);
+  };
+  auto latest = times.latest(now);
+  night chosen{latest, latest};
+  if (owed <= now) {
+    auto period = times.has(owed) ? std::nullopt : period_of(owed);
+    auto own = period ? period->time_in_it().value_or(owed) : owed;
+    if (runs_all || own >= latest)
+      chosen = {owed, own};
+  }
   auto would_repeat = past.unfinished_since && !ledger.origin.calendar.empty();
-  if (!begun || begun == due || !(would_repeat || begun == owed))
-    return {due, due};
-  auto other = other_calendar(ledger.origin.calendar, *begun, times);
-  auto is_same_work = other && same_period{*other, *begun, times}.has(due);
-  return {is_same_work ? *begun : due, due};
+  if (begun && begun != chosen.due && (would_repeat || begun == owed))
+    if (auto period = period_of(*begun);
+        period && period->has(chosen.stands_for))
+      chosen.due = *begun;
+  return chosen;
 }
 
 void note_passed_times(plan_draft& plan, store_time owed, store_time end,
@@ -116,8 +174,9 @@ void note_passed_times(plan_draft& plan, store_time owed, store_time end,
   auto& note = plan.out.note;
   for (auto time = owed; time < end && note.skipped < most_counted_skips;
        time = next_open(time)) {
+    if (note.skipped == 0)
+      note.skipped_us = to_us(owed);
     ++note.skipped;
-    note.skipped_us = to_us(owed);
   }
   if (owed < end && ledger_in(plan.facts.past).unfinished_time() == owed)
     note.given_up_us = to_us(owed);

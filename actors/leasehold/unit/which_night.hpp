@@ -12,40 +12,50 @@ namespace leasehold::internal {
 /// Tells which times of a calendar the ledger of a unit leaves to be run.
 class open_times {
 public:
-  /// `times` and `past` must outlive this object. Successes for times after
-  /// `limit` say nothing of the calendar. Without `skips_done`, times that have
-  /// succeeded are left to the caller.
+  /// `times` and `past` must outlive this object. Times after `limit` are from
+  /// a clock that was ahead. If the unit's place on the calendar is known from
+  /// elsewhere than its ledger, `place` is the last time that it has got past.
   open_times(const calendar& times, const unit_past& past, store_time limit,
-             bool skips_done);
+             std::optional<store_time> place = {});
 
-  const calendar& times() const {
-    return times_;
-  }
-
-  /// The newest time up to the limit that has succeeded.
+  /// The newest time up to the unit's place that has succeeded.
   std::optional<store_time> last_done() const {
     return last_done_;
   }
 
+  /// The ledger's `owed`, unless that is beyond the limit.
+  std::optional<store_time> ledger_owed() const;
+
+  /// The newest time before `time` that has succeeded.
+  std::optional<store_time> done_before(store_time time) const {
+    return ledger_.done.last_until(std::min(time - duration{1}, limit_));
+  }
+
+  /// Whether the time itself has succeeded.
   bool is_done(store_time time) const;
 
-  /// Whether a success under another calendar stands for this time, or is for
-  /// a later one.
-  bool is_left_out(store_time time) const;
+  /// The success under another calendar that leaves this time out: one in its
+  /// period, or the newest one, if that is later.
+  std::optional<store_time> success_in_place_of(store_time time) const;
 
   /// `time` if it is open, or else the next time of the calendar that is.
-  store_time from(store_time time) const;
+  /// Without `skips_done`, successes after the unit's place do not count.
+  store_time from(store_time time, bool skips_done = true) const;
 
   /// The earliest time that the unit has not got past, by its ledger alone.
   /// Absent if no run has been for a time.
   std::optional<store_time> first() const;
 
 private:
+  bool is_before_change(store_time time) const;
+
+  std::optional<store_time> success_in_period_of(store_time time) const;
+
   const calendar& times_;
+  const unit_past& past_;
   const unit_ledger& ledger_;
   const store_time limit_;
-  const bool skips_done_;
-  const std::optional<store_time> last_done_;
+  std::optional<store_time> last_done_;
   /// If `last_done_` is from another calendar: the first time of this one that
   /// is not left out.
   std::optional<store_time> after_change_;
@@ -63,7 +73,7 @@ bool was_cut_short(const plan_draft& plan, bool at_any_age = false);
 struct night {
   store_time due;
   /// The time of the calendar for which that run counts. It differs from `due`
-  /// if the run finishes what was begun under another calendar.
+  /// if that is still owed under an earlier calendar.
   store_time stands_for;
 };
 

@@ -44,6 +44,11 @@ store_time same_period::first_after() const {
   return time;
 }
 
+std::optional<store_time> same_period::time_in_it() const {
+  auto time = other_.latest(first_after() - duration{1});
+  return has(time) ? std::optional{time} : std::nullopt;
+}
+
 std::int64_t same_period::number_of(length of, const calendar& times,
                                     store_time due) {
   using namespace std::chrono;

@@ -23,6 +23,9 @@ public:
   /// before the due time that it is around.
   store_time first_after() const;
 
+  /// The time of the other calendar in the period, if it has one.
+  std::optional<store_time> time_in_it() const;
+
 private:
   enum class length : std::uint8_t { month, week, date, hour };
 
