@@ -58,6 +58,13 @@ std::string due_variable(std::int64_t due_us) {
 
 } // namespace
 
+std::string date_variable(internal::store_time due,
+                          std::optional<internal::calendar> times) {
+  auto own = internal::calendar_for(std::move(times), due);
+  return internal::date_text(own ? own->date_of(due)
+                                 : std::chrono::floor<std::chrono::days>(due));
+}
+
 void add_lease_variables(process::child_spec& spec, const assignment& job,
                          bool has_tokens, bool is_afresh) {
   auto set = [&spec](const char* name, std::string value) {
@@ -77,6 +84,7 @@ void add_lease_variables(process::child_spec& spec, const assignment& job,
   set("LEASEHOLD_PRIOR_REASON", to_string(job.found.reason));
   auto& info = job.info;
   set("LEASEHOLD_DUE", due_variable(info.due_us));
+  set("LEASEHOLD_DATE", info.date);
   set("LEASEHOLD_ATTEMPT", std::to_string(info.attempt));
   set("LEASEHOLD_TRIGGERED", info.is_triggered ? "1" : "");
   set("LEASEHOLD_AFRESH", is_afresh ? "1" : "");
@@ -91,7 +99,10 @@ void add_lease_variables(process::child_spec& spec, const assignment& job,
 }
 
 void add_failure_variables(process::child_spec& spec, const token& tok,
-                           const run_note& last) {
+                           const run_note& last,
+                           const std::optional<fleet::schedule>& times) {
+  auto due = internal::time_if_set(last.due_us);
+  auto days = times.transform([](auto& x) { return internal::calendar{x}; });
   auto failures = last.standing ? last.standing->failures : 0;
   spec.environment.insert(
     spec.environment.end(),
@@ -102,6 +113,7 @@ void add_failure_variables(process::child_spec& spec, const token& tok,
      {"LEASEHOLD_CONDITION",
       last.ending == run_ending::quarantined ? "quarantined" : "failed"},
      {"LEASEHOLD_DUE", due_variable(last.due_us)},
+     {"LEASEHOLD_DATE", due ? date_variable(*due, std::move(days)) : ""},
      {"LEASEHOLD_ATTEMPT", std::to_string(last.attempt)},
      {"LEASEHOLD_FAILURES", std::to_string(failures)},
      {"LEASEHOLD_EXIT_CODE", last.exit_code ? std::to_string(*last.exit_code)

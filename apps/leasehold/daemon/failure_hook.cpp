@@ -18,6 +18,7 @@ public:
     std::shared_ptr<const config::pool> settings;
     token tok;
     run_note last;
+    std::optional<fleet::schedule> times;
     bool lacks_directory = false;
     bool lacks_file = false;
   };
@@ -41,7 +42,7 @@ private:
 
   void start(const alert& x) {
     auto spec = spec_of(*x.settings, x.settings->on_failure, x.tok.work_id());
-    add_failure_variables(spec, x.tok, x.last);
+    add_failure_variables(spec, x.tok, x.last, x.times);
     spec.label += " on-failure";
     spec.stop_command.clear();
     spec.stop_before = spec.kill_before = std::chrono::milliseconds{100};
@@ -107,7 +108,7 @@ event_reader failure_hook(const pool_context& context, live_settings_ptr live,
           live = std::move(live)](const event_view& x) {
     auto settings = x.kind == event_kind::slot_gave_up ? live->get() : nullptr;
     if (settings && !settings->on_failure.empty())
-      queue->add({settings, x.tok, *x.note});
+      queue->add({settings, x.tok, *x.note, live->schedule()});
   };
 }
 
