@@ -39,6 +39,7 @@ constexpr std::pair<const char*, std::string_view> placeholders[] = {
   {"FILE", "config report state-in state-out"},
   {"FORMAT", "log-format output"},
   {"HOLDER", "from to"},
+  {"MODE", "missed"},
   {"SIGNAL", "stop-signal"},
   {"TOKEN", "expect-token"},
   {"URL", "store via"},

@@ -79,8 +79,12 @@ all lines are done, with 1 if some are not, and with 126 or 127 if the command
 cannot be started. After TERM, running commands have --grace to finish, and are
 then stopped. Ctrl-C stops them at once. A line that was stopped runs again.
 
-With --every, the unit NAME/ is late if no batch completes in a period. To start
-a batch over: leasehold sweep --prefix NAME/ --all --older 1s)");
+With --every, each first finishes an earlier batch of the same lines that was
+just cut short. With --missed all, the lines run for each time that is not done.
+A command finds its time in LEASEHOLD_DATE and LEASEHOLD_DUE.
+
+The unit NAME/ stands for the batch in check, and has its progress. To start a
+batch over: leasehold sweep --prefix NAME/ --all --older 1s)");
   auto own = std::make_shared<each_words>();
   auto& words = add_shared_options(
     cmd, flags, run,

@@ -5,6 +5,7 @@
 #include "leasehold/command/run_store.hpp"
 #include "leasehold/command/run_words.hpp"
 #include "leasehold/fleet/options.hpp"
+#include "leasehold/run/command_input.hpp"
 #include "leasehold/run/run_program.hpp"
 #include "leasehold/support/format.hpp"
 
@@ -19,9 +20,29 @@ namespace {
 
 using namespace std::chrono_literals;
 
+/// Fails if `--missed all` would have to give a command its input twice.
+void require_repeatable(internal::run_request request,
+                        std::span<const process::descriptor> passed) {
+  if (request.missed != fleet::missed_mode::all)
+    return;
+  // Whoever has started us may be about to close an empty pipe, as cron does.
+  auto input = find_input(passed, 1s);
+  if (!input)
+    return;
+  request.cannot_repeat
+    = formatted("only the first run could read {}; {}",
+                *input == STDIN_FILENO ? "standard input"
+                                       : formatted("descriptor {}", *input),
+                advice_on_input(*input));
+  auto now = internal::to_time(system_store_clock()());
+  if (auto spec = internal::resolve(request, now); !spec)
+    fail(exit_code::usage, spec.error().detail);
+}
+
 int run_words_of(const globals& flags, const run_words& words) {
   auto passed = process::take_inherited();
   auto settings = check(flags, words);
+  require_repeatable(settings.request, passed);
   if (auto limit = internal::parse_duration(flags.timeout);
       words.verb == "run" && limit >= (isatty(STDERR_FILENO) != 0 ? 0min : 1min)
       && words.time_limit.empty() && !flags.quiet
@@ -145,12 +166,18 @@ void add_run(CLI::App& app, globals& flags, chosen& run) {
   auto& cmd = *app.add_subcommand("run", "Run one command under a lease");
   cmd.footer(R"(Examples:
   leasehold run nightly --every day -- ./export.sh --full
+  leasehold run billing --every day --missed all -- ./bill.sh
   leasehold run migration-7 --once -- ./migrate.sh
   leasehold run export --ttl 1m --wait 5m -- ./export.sh --full
   leasehold run nightly --afresh --due 2027-03-01 -- ./export.sh --full
 
 With --every or --once, run waits for a present holder, and exits with 0 instead
 of running if the work is done.
+
+With --every, the command first runs for an earlier time that was just cut
+short, or with --missed all for each that is not done. It finds its time in
+LEASEHOLD_DATE and LEASEHOLD_DUE. run fails if any of these runs has failed. A
+command that has input starts only once, and cannot have --missed all.
 
 Exits with the command's exit code, or 128 + signal. Otherwise: 75 if someone
 else holds the lease; 79 if it was lost (the message says whether the command

@@ -144,6 +144,8 @@ internal::run_request request_of(const run_words& words) {
     request.time_limit = duration_flag("--time-limit", words.time_limit, 1ms);
   if (!words.late_after.empty())
     request.late_after = duration_flag("--late-after", words.late_after, 1s);
+  if (words.missed == "all")
+    request.missed = fleet::missed_mode::all;
   if (!words.due.empty())
     request.due = words.due;
   if (!words.at_most_every.empty())
@@ -172,8 +174,8 @@ void note_given_flags(const CLI::App& cmd, run_settings& to) {
                                       "--shell", "--holder"}))
       continue;
     auto& text
-      = internal::is_one_of(
-          name, {"--due", "--again", "--at-most-every", "--every", "--once"})
+      = internal::is_one_of(name, {"--due", "--again", "--at-most-every",
+                                   "--every", "--missed", "--once"})
           ? to.time_flags
           : to.other_flags;
     for (const auto& value : option->results()) {
@@ -255,6 +257,13 @@ void add_period_options(CLI::App& cmd, run_words& words) {
       "cron expression with its zone, such as \"CRON_TZ=UTC 0 2 * * mon\". "
       "Starts anew in each period, and is late if it misses one")
     ->type_name("PERIOD");
+  cmd
+    .add_option("--missed", words.missed,
+                "With --every: whether one run makes up for the periods that "
+                "were missed, or all of them run, oldest first")
+    ->check(CLI::IsMember({"once", "all"}))
+    ->needs("--every")
+    ->capture_default_str();
   cmd.add_flag("--once", words.settings.request.once,
                "Succeed one time, also across ordinary sweeps");
 }

@@ -30,6 +30,7 @@ struct run_words {
   std::string wait;
   std::string at_most_every;
   std::string due;
+  std::string missed = "once";
   std::string late_after;
   std::string time_limit;
   CLI::Option* wait_option = nullptr;
@@ -51,7 +52,7 @@ add_shared_options(CLI::App& cmd, globals& flags, chosen& run,
                    std::function<int(const globals&, const run_words&)> action,
                    const char* name, const char* description);
 
-/// Declares `--every` and `--once`.
+/// Declares `--every`, `--missed` and `--once`.
 void add_period_options(CLI::App& cmd, run_words& words);
 
 /// Tells CLI11, and so the help, which of the declared options `resolve`

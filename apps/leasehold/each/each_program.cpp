@@ -1,26 +1,33 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Each line is one call to a RUNNER, whose SLOT and child worker do all that
-// concerns its lease and its command. This file only chooses the next line.
+// concerns its lease and its command. The batch is one more call, which names
+// the due times. This file only chooses the next line.
 #include "leasehold/each/each_program.hpp"
 
+#include "leasehold/caf_extensions/callbacks.hpp"
+#include "leasehold/each/batch_call.hpp"
+#include "leasehold/each/batch_worker.hpp"
 #include "leasehold/each/done_lines.hpp"
 #include "leasehold/each/lines.hpp"
 #include "leasehold/each/progress_bar.hpp"
+#include "leasehold/each/round_report.hpp"
 #include "leasehold/exit_code.hpp"
 #include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/fleet/wishes.hpp"
 #include "leasehold/log/outage_log.hpp"
 #include "leasehold/process/shortage.hpp"
 #include "leasehold/process/signals.hpp"
+#include "leasehold/run/choices.hpp"
 #include "leasehold/run/command_actors.hpp"
+#include "leasehold/run/term_report.hpp"
 #include "leasehold/runner/runner.hpp"
+#include "leasehold/schedule/due_text.hpp"
 #include "leasehold/store/query.hpp"
 #include "leasehold/support/format.hpp"
 #include "leasehold/text/output.hpp"
 
 #include <atomic>
-#include <deque>
 #include <future>
 #include <utility>
 
@@ -28,45 +35,40 @@ namespace leasehold::app {
 
 namespace {
 
-/// All lines of a batch are for the period in which it began. They are never
-/// late, since a line may leave the input.
-internal::run_spec_ptr spec_of_lines(const run_settings& batch, bool waits) {
+/// A line runs for the time that the batch names. It is never late, since it
+/// may leave the input.
+internal::run_spec spec_of_line(const run_settings& batch,
+                                std::optional<internal::store_time> due,
+                                bool waits) {
   auto request = batch.request;
-  if (const auto* period = batch.spec.named_time()) {
-    request.every.clear();
-    request.due = period->due;
-  }
+  request.every.clear();
+  request.missed = fleet::missed_mode::once;
+  if (due)
+    request.due = *due;
   request.afresh = true;
   request.wait = waits;
   request.waits_for_resume = false;
-  return std::make_shared<internal::run_spec>(
-    internal::resolve(request, {}).value());
+  return internal::resolve(request, {}).value();
 }
 
-/// The main thread of `leasehold each`. It tries each line without waiting, and
-/// then waits for those that others held, since their holders may fail.
+/// The main thread of `leasehold each`. It takes the rounds of the batch's call
+/// in their order.
 class each_program {
 public:
   each_program(line_batch batch, const backend::store_source& source,
                logger& log, std::vector<process::descriptor> passed)
     : settings_(std::move(batch.settings)), prefix_(settings_.work_id + '/'),
-      source_(source), jobs_(batch.jobs), untried_(std::move(batch.work_ids)),
+      source_(source), jobs_(batch.jobs), work_ids_(std::move(batch.work_ids)),
       passed_(std::make_shared<decltype(passed)>(std::move(passed))),
       outages_(log),
       children_(folder_, supervisor_options_for(settings_, log)) {
-    counts_.total = untried_.size();
+    // nop
   }
 
   int run() {
-    auto store = source_.open();
-    auto wishes = fleet::to_view(store->list(fleet::view_query()));
+    auto wishes = fleet::to_view(source_.open()->list(fleet::view_query()));
     if (const auto* pause = fleet::pause_of(wishes, settings_.work_id))
       fail(exit_code::paused, fleet::veto_of(*pause, settings_.work_id).detail);
-    const auto* period = settings_.spec.named_time();
-    remove_done(untried_, period != nullptr ? internal::to_us(period->due) : 0,
-                *store);
-    store.reset();
-    counts_.done = counts_.total - untried_.size();
     spawn_runner();
     loop_.post([this] { go_on(); });
     loop_.run();
@@ -101,10 +103,18 @@ private:
   }
 
   caf::actor spawn_worker(caf::actor_system& sys, assignment job) {
-    if (job.tok.work_id() == prefix_)
-      return sys.spawn([job](caf::event_based_actor* self) {
-        finish(self, job, completed());
+    if (job.tok.work_id() == prefix_) {
+      auto worker = spawn_batch_worker(sys, job, digest_);
+      loop_.post([this, worker, info = job.info, then = job.control->then] {
+        held_round_ = &batch_.on_grant(info, then);
+        batch_worker_ = worker;
+        go_on();
       });
+      return worker;
+    }
+    // The record of a line knows no zone.
+    if (!line_date_.empty())
+      job.info.date = line_date_;
     child_plan plan;
     plan.spec = std::bind_front(&each_program::spec_for, this);
     plan.result = [](auto& how) { return result_of(how, {}); };
@@ -132,62 +142,223 @@ private:
   // -- in the main thread -----------------------------------------------------
 
   bool is_ending() const {
-    return stop_signal_ != 0 || start_failure_ != 0 || store_failure_;
+    return stop_signal_ != 0 || start_failure_ != 0 || store_failure_
+           || batch_.refusal();
   }
 
-  void call(std::string work_id, bool waits) {
-    ++calls_;
-    post_anon(runner_, internal::run_once{std::move(work_id),
-                                          waits ? waiting_ : first_try_});
+  /// The first round that is not over; null if there is none.
+  line_round* current_round() {
+    auto& all = batch_.rounds();
+    while (rounds_over_ < all.size() && all[rounds_over_].is_over())
+      ++rounds_over_;
+    return rounds_over_ < all.size() ? &all[rounds_over_] : nullptr;
   }
 
   void go_on() {
-    for (; !is_ending() && calls_ < jobs_ && next_ < untried_.size(); ++next_)
-      call(std::move(untried_[next_]), false);
-    for (; !is_ending() && calls_ < jobs_ && !held_.empty(); held_.pop_front())
-      call(std::move(held_.front()), true);
-    counts_.running = calls_;
-    counts_.elsewhere = held_.size();
-    bar_.show(counts_);
-    if (calls_ != 0)
+    if (is_leaving_)
       return;
-    if (settings_.request.once || counts_.done != counts_.total || is_ending()
-        || std::exchange(is_noted_, true))
-      return actors_->after_releases(
-        [this] { loop_.post([this] { loop_.stop(); }); });
-    // The success of the whole batch is a unit too, which can be late.
+    auto* round = current_round();
+    if (round != nullptr && !is_ending())
+      work_on(*round);
+    if (round != nullptr && round->is_counted)
+      bar_.show(round->counts);
+    if (held_round_ != nullptr)
+      keep_record(*held_round_);
+    if (!is_ending())
+      carry_out(batch_.take_step());
+    if (calls_ != 0 || !(is_ending() || (batch_.is_over() && round == nullptr)))
+      return;
+    is_leaving_ = true;
+    actors_->after_releases([this] { loop_.post([this] { loop_.stop(); }); });
+  }
+
+  /// Lists `query`, and calls `then` in this thread.
+  void read(backend::list_query query,
+            std::function<void(const backend::listing&)> then) {
+    internal::ask_then<backend::listing>(
+      actors_->store(), list_request{std::move(query)},
+      [this, fn = std::move(then)](caf::expected<backend::listing> got) {
+        backend::listing page;
+        if (got)
+          page = std::move(*got);
+        else
+          page.code = ec::unavailable;
+        loop_.post([this, fn, answer = std::move(page)] {
+          if (!is_leaving_)
+            fn(answer);
+        });
+      });
+  }
+
+  // -- the record of the batch ------------------------------------------------
+
+  void carry_out(const batch_call::step& step) {
+    if (step.ask) {
+      ++calls_;
+      post_anon(runner_, internal::run_once{prefix_, step.ask});
+    } else if (step.read_after == duration::zero()) {
+      read_record();
+    } else if (step.read_after) {
+      internal::call_after(actors_->system(), *step.read_after,
+                           [this] { loop_.post([this] { read_record(); }); });
+    }
+  }
+
+  void read_record() {
+    read(batch_.query(), [this](const backend::listing& got) {
+      batch_.on_record(got, internal::to_time(system_store_clock()()));
+      // The batch has no call while its record is read, so this stops only
+      // lines.
+      if (const auto* round = current_round();
+          round != nullptr && round->is_cancelled)
+        post_anon(runner_, stop_runs{});
+      go_on();
+    });
+  }
+
+  /// Tells the worker of the batch how far its round is, and when that is over.
+  void keep_record(line_round& round) {
+    if (round.is_counted)
+      note_batch_progress(batch_worker_,
+                          {round.counts.done, round.counts.total});
+    if (is_ending() ? round.counts.running != 0 : !round.is_over())
+      return;
+    if (!is_ending() && !round.failed.empty() && !round.is_recounted)
+      return look_for_pause(round);
+    end_batch(batch_worker_, result_of_round(round, stop_signal_ != 0));
+    held_round_ = nullptr;
+  }
+
+  // -- the lines --------------------------------------------------------------
+
+  /// Calls `then` with those of `work_ids` that are done for the round. Does
+  /// nothing during another search, at whose end `go_on` is called.
+  void search(const line_round& round, const std::vector<std::string>& work_ids,
+              const std::function<void(const work_id_set&)>& then) {
+    if (std::exchange(is_searching_, true))
+      return;
+    find_done(work_ids, round.due, std::bind_front(&each_program::read, this),
+              [this, then](const work_id_set& done) {
+                is_searching_ = false;
+                then(done);
+                loop_.post([this] { go_on(); });
+              });
+  }
+
+  void count(line_round& round) {
+    search(round, work_ids_, [this, &round](const work_id_set& done) {
+      for (const auto& id : work_ids_)
+        if (!done.contains(id) && !round.is_cancelled)
+          round.untried.push_back(id);
+      round.counts = {.total = work_ids_.size(), .done = done.size()};
+      round.is_counted = true;
+      line_date_ = round.date;
+      if (round.is_earlier && round.due && !round.untried.empty()
+          && !settings_.quiet)
+        print_diagnostic(earlier_run_notice(settings_.work_id, *round.due));
+    });
+  }
+
+  /// A pause of the whole batch refuses its lines, but is no failure of it.
+  void look_for_pause(line_round& round) {
+    if (std::exchange(is_searching_, true))
+      return;
+    read(fleet::view_query(), [this, &round](const backend::listing& got) {
+      round.is_paused
+        = fleet::pause_of(fleet::to_view(got), prefix_) != nullptr;
+      is_searching_ = false;
+      recount(round);
+    });
+  }
+
+  /// Another process may have done the lines that have failed here.
+  void recount(line_round& round) {
+    std::vector<std::string> work_ids;
+    work_ids.reserve(round.failed.size());
+    for (const auto& x : round.failed)
+      work_ids.push_back(x.work_id);
+    search(round, work_ids, [&round](const work_id_set& done) {
+      round.counts.done += std::erase_if(
+        round.failed, [&done](auto& x) { return done.contains(x.work_id); });
+      round.is_recounted = true;
+    });
+  }
+
+  void work_on(line_round& round) {
+    if (!round.is_counted)
+      return count(round);
+    for (auto* queue : {&round.untried, &round.held})
+      for (; round.counts.running < jobs_ && !queue->empty();
+           queue->pop_front())
+        call(round, queue->front(), queue == &round.held);
+    round.counts.elsewhere = round.held.size();
+  }
+
+  void call(line_round& round, const std::string& work_id, bool waits) {
     ++calls_;
-    post_anon(runner_,
-              internal::run_once{
-                prefix_, std::make_shared<internal::run_spec>(settings_.spec)});
+    ++round.counts.running;
+    auto spec = std::make_shared<internal::run_spec>(
+      spec_of_line(settings_, round.due, waits));
+    spec->spell
+      = std::bind_front(&each_program::spell, this, work_id, round.due);
+    post_anon(runner_, internal::run_once{work_id, std::move(spec)});
+  }
+
+  /// The `leasehold run` that makes this choice for a line. Any thread.
+  std::string spell(const std::string& work_id,
+                    std::optional<internal::store_time> due,
+                    const internal::state_choice& choice) const {
+    auto line = settings_;
+    line.work_id = work_id;
+    line.argv = command_for(line.argv, work_id.substr(prefix_.size()));
+    line.other_flags.clear();
+    line.time_flags = due ? " --due " + internal::due_text(*due) : " --once";
+    return command_with(line, choice);
   }
 
   void on_report(const std::string& work_id, const run_report& got) {
     --calls_;
-    auto has_begun = !got.tok.empty();
-    if (got.code == ec::none || got.code == ec::not_due) {
-      counts_.done += work_id == prefix_ ? 0 : 1;
-    } else if (stop_signal_ != 0 && got.code == ec::cancelled) {
-      // The line is neither done nor failed.
-    } else if (work_id == prefix_
-               || (!has_begun && got.code == ec::store_failed)) {
-      store_failure_ = got;
-    } else if (got.code == ec::lease_held || got.code == ec::handover) {
-      held_.push_back(work_id);
-    } else if (!has_begun && is_outage(got.code) && !is_ending()) {
-      call(work_id, true);
+    if (work_id == prefix_) {
+      held_round_ = nullptr;
+      batch_.on_report(got);
     } else {
-      ++counts_.failed;
-      failures_.push_back(
-        formatted("{}: {}", internal::printable(work_id.substr(prefix_.size())),
-                  got.detail.empty() ? explain(got.code) : got.detail));
+      on_line_report(batch_.rounds()[rounds_over_], work_id, got);
     }
     go_on();
   }
 
+  void on_line_report(line_round& round, const std::string& work_id,
+                      const run_report& got) {
+    --round.counts.running;
+    auto has_begun = !got.tok.empty();
+    if (got.code == ec::none || got.code == ec::not_due) {
+      ++round.counts.done;
+    } else if (round.is_cancelled
+               || (stop_signal_ != 0 && got.code == ec::cancelled)) {
+      // The line is neither done nor failed.
+    } else if (!has_begun && got.code == ec::store_failed) {
+      store_failure_ = internal::to_failure(got);
+    } else if (got.code == ec::lease_held || got.code == ec::handover) {
+      round.held.push_back(work_id);
+    } else if (!has_begun && is_outage(got.code) && !is_ending()) {
+      call(round, work_id, true);
+    } else {
+      ++round.counts.failed;
+      // A line that has gone on to a later time may refuse this one for good,
+      // and would then hold back all times after it.
+      auto is_past = !has_begun && got.code == ec::invalid_argument
+                     && round.is_earlier && batch_.runs_all_missed();
+      (is_past ? round.left_out : round.failed)
+        .push_back({work_id, got.detail.empty() ? std::string{explain(got.code)}
+                                                : got.detail});
+    }
+  }
+
+  // -- signals, and the end ---------------------------------------------------
+
   void on_signal(int number) {
     if (number == SIGWINCH) {
-      bar_.show(counts_);
+      go_on();
     } else if (number == SIGTSTP || number == SIGTTIN) {
       bar_.hide();
       std::raise(SIGSTOP);
@@ -204,7 +375,9 @@ private:
       // A line that is stopped runs again, so a deploy lets it finish.
       post_anon(runner_, stop_runs{0, stop_mode::drain});
       auto time = number == SIGINT ? duration::zero() : settings_.grace;
-      if (time > duration::zero() && calls_ != 0 && !settings_.quiet)
+      const auto* round = current_round();
+      if (time > duration::zero() && round != nullptr
+          && round->counts.running != 0 && !settings_.quiet)
         print_diagnostic(formatted(
           "waiting up to {} for the running lines; a second signal kills them",
           internal::format_duration(time)));
@@ -212,6 +385,7 @@ private:
         [time, runner = runner_](caf::event_based_actor* self) {
           post(self, stop_runs{}).delay(time).send(runner);
         });
+      go_on();
     } else if (now - stopped_at_ >= duplicate_signal_time) {
       post_anon(runner_, stop_runs{0, stop_mode::now});
     }
@@ -219,19 +393,22 @@ private:
 
   /// Says what is not done, and returns the exit code.
   int conclude() const {
-    for (const auto& text : failures_)
-      print_diagnostic(text);
-    auto is_complete = counts_.done == counts_.total;
-    if (!is_complete || bar_.is_wanted())
-      print_diagnostic(
-        formatted("{} of {} lines are done{}", counts_.done, counts_.total,
-                  is_complete ? ""
-                  : settings_.request.once
-                    ? "; the next start runs the others"
-                    : "; another start in this period runs the others"));
-    if (const auto& why = store_failure_)
-      return report(source_, internal::to_failure(*why));
-    if (is_complete)
+    const auto& rounds = batch_.rounds();
+    for (const auto& round : rounds)
+      print_round(round, settings_, bar_.is_wanted());
+    if (store_failure_)
+      return report(source_, *store_failure_);
+    auto is_complete = std::ranges::all_of(rounds, &line_round::is_complete);
+    if (const auto& why = batch_.refusal()) {
+      auto is_wish = why->code == ec::paused || why->code == ec::not_due;
+      if (!is_wish && why->code != ec::invalid_argument)
+        return report(source_, *why);
+      if (!is_wish || !settings_.quiet)
+        print_diagnostic(why->detail);
+      return is_wish && !is_complete ? exit_code::no : exit_code_of(why->code);
+    }
+    auto has_own_time = !std::ranges::all_of(rounds, &line_round::is_earlier);
+    if (is_complete && (has_own_time || stop_signal_ == 0))
       return exit_code::ok;
     if (stop_signal_ != 0)
       return exit_code::by_signal(stop_signal_);
@@ -245,24 +422,28 @@ private:
     = std::async(std::launch::deferred, settings_.nested_store);
   const backend::store_source& source_;
   const std::size_t jobs_;
-  const internal::run_spec_ptr first_try_ = spec_of_lines(settings_, false);
-  const internal::run_spec_ptr waiting_ = spec_of_lines(settings_, true);
+  const std::vector<std::string> work_ids_;
+  const std::uint64_t digest_ = digest_of_lines(work_ids_);
 
-  std::vector<std::string> untried_;
-  std::size_t next_ = 0;
-  std::deque<std::string> held_;
-  /// The calls that the RUNNER has not reported yet.
+  batch_call batch_{prefix_, settings_.spec, digest_};
+  /// The round for which this process holds the batch, until its worker has
+  /// the result.
+  line_round* held_round_ = nullptr;
+  /// All lines that run belong to the round with this index.
+  std::size_t rounds_over_ = 0;
+  /// The date of that round. It changes only while no line runs, so the
+  /// actors' threads may read it.
+  std::string line_date_;
+  /// The calls that the RUNNER has not reported yet, with that of the batch.
   std::size_t calls_ = 0;
-  line_counts counts_;
-  std::vector<std::string> failures_;
-  /// Whether the call for the batch's own unit was made.
-  bool is_noted_ = false;
+  bool is_searching_ = false;
+  bool is_leaving_ = false;
 
   /// What ends the batch early: a signal, the exit code for a command that
   /// cannot be started, or a store that refuses.
   std::atomic<int> stop_signal_{0};
   std::atomic<int> start_failure_{0};
-  std::optional<run_report> store_failure_;
+  std::optional<internal::failure> store_failure_;
   std::chrono::steady_clock::time_point stopped_at_;
 
   std::shared_ptr<const std::vector<process::descriptor>> passed_;
@@ -276,6 +457,7 @@ private:
   process::supervisor children_;
   std::optional<command_actors> actors_;
   internal::runner_impl runner_;
+  caf::actor batch_worker_;
 };
 
 } // namespace

@@ -2,6 +2,7 @@
 #include "leasehold/run/leased_command.hpp"
 
 #include "leasehold/identifier.hpp"
+#include "leasehold/run/command_input.hpp"
 #include "leasehold/support/format.hpp"
 #include "leasehold/text/output.hpp"
 
@@ -27,6 +28,10 @@ leased_command::leased_command(const run_settings& settings,
   // nop
 }
 
+std::optional<int> leased_command::input() const {
+  return find_input(*passed_);
+}
+
 child_plan leased_command::plan() {
   child_plan result;
   result.prepare = [this](auto& job) { return prepare_files(job); };
@@ -50,6 +55,10 @@ child_plan leased_command::plan() {
 
 std::string leased_command::prepare_files(const assignment& job) {
   display_.end();
+  {
+    std::lock_guard guard{mtx_};
+    term_.report.due_us = job.info.due_us;
+  }
   // The file is written even if there is no checkpoint, so that the command
   // does not mistake an old file for one.
   if (auto& path = settings_.state_in; !path.empty())
@@ -61,11 +70,13 @@ std::string leased_command::prepare_files(const assignment& job) {
 }
 
 process::child_spec leased_command::begin_term(const assignment& job) {
+  auto is_earlier = job.control->then != internal::sequel::none;
   {
     std::lock_guard guard{mtx_};
     term_ = {};
     term_.report.prior = job.found.exit;
     term_.report.prior_holder = job.found.holder_id;
+    term_.report.due_us = job.info.due_us;
     term_.window = job.window;
     term_.control = job.control;
   }
@@ -79,7 +90,9 @@ process::child_spec leased_command::begin_term(const assignment& job) {
   spec.notes_interrupts
     = terminal_.exists() && std::ranges::count(ignored_signals_, SIGINT) == 0;
   spec.ignored_signals = ignored_signals_;
-  spec.passed = settings_.repeats() ? passed_ : std::move(passed_);
+  // The last command gets our copies too, so that it can close a pipe.
+  spec.passed
+    = settings_.repeats() || is_earlier ? passed_ : std::move(passed_);
   spec.stop_signal = settings_.stop_signal;
   spec.spares_children = settings_.spares_children;
   if (!settings_.stop_command.empty())
@@ -89,6 +102,9 @@ process::child_spec leased_command::begin_term(const assignment& job) {
     print_diagnostic(formatted("leading {} (token {})",
                                internal::printable(settings_.work_id),
                                job.tok.number()));
+  if (is_earlier && !settings_.quiet)
+    print_diagnostic(earlier_run_notice(settings_.work_id,
+                                        internal::to_time(job.info.due_us)));
   return spec;
 }
 
@@ -112,6 +128,8 @@ bool leased_command::forward(int signal, bool may_defer) {
     children_.signal(*term_.child, signal);
   else if (may_defer && term_.window)
     term_.deferred_signals.push_back(signal);
+  if (term_.child && !may_defer && signal != SIGTSTP && signal != SIGTTIN)
+    term_.report.was_signalled = true;
   return term_.child.has_value();
 }
 
@@ -193,6 +211,7 @@ term_report leased_command::end_term(const run_report& run) {
   x.code = run.code;
   x.also = run.also;
   x.detail = run.detail;
+  x.is_earlier = run.then != internal::sequel::none;
   if (x.child || x.code == ec::none) {
     x.number = run.tok.number();
     x.recorded = run.recorded;

@@ -32,6 +32,10 @@ public:
                  std::vector<process::descriptor> passed,
                  std::vector<int> ignored_signals);
 
+  /// The descriptor with data that only the command's first run could read.
+  /// @pre It has not started yet.
+  std::optional<int> input() const;
+
   /// Returns the plan for the worker that runs the command. The plan refers to
   /// this object.
   child_plan plan();

@@ -9,8 +9,10 @@
 #include "leasehold/log/event_log.hpp"
 #include "leasehold/process/shortage.hpp"
 #include "leasehold/process/signals.hpp"
+#include "leasehold/protocol/run_series.hpp"
 #include "leasehold/run/choices.hpp"
 #include "leasehold/run/command_actors.hpp"
+#include "leasehold/run/command_input.hpp"
 #include "leasehold/run/leased_command.hpp"
 #include "leasehold/run/poller.hpp"
 #include "leasehold/runner/runner.hpp"
@@ -76,12 +78,21 @@ private:
     const auto& store = all.store();
     auto spec = std::make_shared<internal::run_spec>(settings_.spec);
     spec->spell = std::bind_front(command_with, std::cref(settings_));
+    // This is the last moment, by which cron has closed its empty pipe.
+    if (auto* offer = std::get_if<internal::when::each_period>(&spec->when);
+        offer != nullptr && offer->missed != fleet::missed_mode::all) {
+      input_ = command_.input();
+      offer->may_repeat = !input_;
+    }
     auto waits = spec->wait.waits_at_all();
     auto& timeout = spec->wait.timeout;
     if (timeout > duration::zero())
       timeout = std::max(timeout - settings_.waited, duration{1});
     auto end = [this] { loop_.post([this] { on_end(); }); };
     auto on_reply = [this, end](const caf::error&) {
+      // The RUNNER does not report a sequel that a stop has prevented.
+      if (awaits_sequel_)
+        on_term(internal::stopped_before_start());
       if (was_granted_
           && (settings_.spec.places() == 0 || exit_code_ != exit_code::lost))
         return end();
@@ -158,7 +169,7 @@ private:
       .explains_losses = true,
       .on_wait = [this](auto&, ec why, auto& x) { display_.on_wait(why, x); },
       .repeat = [this](auto&, auto& run, bool) { return on_term(run); },
-      .on_old_state = [](auto& text) { print_diagnostic(text); },
+      .on_old_state = [this](auto& text) { tell_of_old_state(text); },
       .slowest_poll = poll_interval,
       .keeps_schedule
       = plan.has_tokens && !settings_.is_lock() && !settings_.is_election,
@@ -174,6 +185,13 @@ private:
                        + (stop_signal_ == 0 ? "; two stop signals end"
                                             : "; a second stop signal ends")
                        + " the wait");
+  }
+
+  void tell_of_old_state(std::string text) const {
+    if (input_)
+      text += "\n  a command with input never finishes an earlier run; "
+              + advice_on_input(*input_);
+    print_diagnostic(text);
   }
 
   void on_event(const event_view& x) {
@@ -221,14 +239,37 @@ private:
     auto repeats = should_repeat(x, settings_);
     // If a stop signal comes before the next term, the program exits with this
     // code.
-    exit_code_ = repeats && !settings_.has_one_term ? exit_code::ok
-                 : x.was_cut_short() ? exit_code::by_signal(x.gave_up)
-                                     : code;
+    if (repeats && !settings_.has_one_term)
+      exit_code_ = exit_code::ok;
+    else if (x.was_cut_short())
+      exit_code_ = exit_code::by_signal(x.gave_up);
+    else if (!has_failed_earlier_ || (x.child && code != exit_code::ok))
+      exit_code_ = code;
+    has_failed_earlier_ |= x.is_earlier && code != exit_code::ok;
+    awaits_sequel_ = internal::has_sequel(run) && goes_on_after(x);
+    if (awaits_sequel_)
+      return duration{0};
     if (!repeats)
       return std::nullopt;
     // If the store has rejected our token, try again at once. Only another
     // process can cause that, so this cannot become a busy loop.
     return x.code == ec::fenced ? duration{0} : poll_interval;
+  }
+
+  /// Whether the call goes on after a run for an earlier time. It does not if
+  /// the user has ended that run with a signal that only the command has got.
+  /// Nor does it if the command could not start: the next run would discard
+  /// the checkpoint, and fail in the same way.
+  bool goes_on_after(const term_report& x) {
+    if (stop_signal_ != 0)
+      return true;
+    if (!x.child || x.child->how == process::child_exit::kind::not_started)
+      return false;
+    if (x.code != ec::none)
+      return !x.stopped && !x.was_signalled;
+    if (x.child->is_interrupted)
+      exit_code_ = exit_code::by_signal(SIGINT);
+    return !x.child->is_interrupted;
   }
 
   // -- in the main thread -----------------------------------------------------
@@ -312,6 +353,8 @@ private:
   hangup_watch hangup_;
   wait_display display_;
   leased_command command_;
+  /// The input that keeps a command with `--every` from running twice.
+  std::optional<int> input_;
 
   /// The signal that asked us to stop; 0 if none has.
   std::atomic<int> stop_signal_{0};
@@ -323,9 +366,11 @@ private:
   std::atomic<steady_clock::time_point> granted_at_{};
   steady_clock::time_point stopped_at_;
   int running_hooks_ = 0;
-  /// `on_term` sets it in an actor's thread. It needs no mutex, because the
-  /// main thread reads it only after the last run.
+  /// `on_term` sets these three in an actor's thread. They need no mutex,
+  /// because others read them only after the last run.
   int exit_code_ = 0;
+  bool has_failed_earlier_ = false;
+  bool awaits_sequel_ = false;
   std::atomic<bool> done_{false};
 
   // These members start threads that use all members above, so they are

@@ -24,8 +24,7 @@ struct run_settings {
   bool has_one_term = false;
 
   /// The options that describe the run, and what they amount to.
-  internal::run_request request{.is_from_shell = true,
-                                .cannot_repeat = "the command starts once"};
+  internal::run_request request{.is_from_shell = true};
   internal::run_spec spec;
 
   duration ttl = std::chrono::seconds{30};
@@ -82,7 +81,7 @@ struct run_settings {
              : std::nullopt;
   }
 
-  /// Whether the command may run more than once.
+  /// Whether the command runs again after each term.
   bool repeats() const {
     return is_election && !has_one_term;
   }

@@ -9,6 +9,7 @@
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/output.hpp"
 #include "leasehold/text/runs.hpp"
+#include "leasehold/unit/done.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -106,6 +107,17 @@ void print_notice(const term_report& x, const run_settings& settings) {
     print_diagnostic(x.detail);
 }
 
+/// Later output, or its absence, would not explain the exit code of the call.
+void print_earlier_failure(const term_report& x, const run_settings& settings) {
+  auto text
+    = formatted("{} has failed for {}", internal::printable(settings.work_id),
+                internal::night_name(internal::to_time(x.due_us)));
+  if (settings.request.missed == fleet::missed_mode::all)
+    text += "; later times wait until it succeeds, or until: leasehold cancel "
+            + shell_word(as_name(settings.work_id)) + settings.store_flags;
+  print_diagnostic(text);
+}
+
 bool lacked_resources(const process::child_exit& x) {
   return x.how == process::child_exit::kind::not_started
          && process::may_start_later(x);
@@ -141,6 +153,12 @@ bool should_repeat(const term_report& x, const run_settings& settings) {
          && (x.lost || process::may_start_later(*x.child));
 }
 
+std::string earlier_run_notice(const std::string& work_id,
+                               internal::store_time due) {
+  return formatted("{} first runs for {}", internal::printable(work_id),
+                   internal::night_name(due));
+}
+
 void print_outcome(const term_report& x, const run_settings& settings,
                    const backend::store_source& source) {
   auto cause = cause_of(x);
@@ -171,6 +189,8 @@ void print_outcome(const term_report& x, const run_settings& settings,
   } else if (!settings.quiet) {
     print_notice(x, settings);
   }
+  if (x.is_earlier && x.code == ec::work_failed && !x.stopped && !x.lost)
+    print_earlier_failure(x, settings);
 }
 
 std::string to_json_line(const term_report& x, const run_settings& settings,
@@ -179,6 +199,7 @@ std::string to_json_line(const term_report& x, const run_settings& settings,
   line["work_id"] = settings.work_id;
   line["holder_id"] = settings.holder;
   line["token"] = x.number != 0 ? nlohmann::ordered_json(x.number) : nullptr;
+  line["due_at"] = time_or_null(x.due_us);
   line["cause"] = cause_of(x);
   line["exit_code"] = exit_code;
   auto code_if = [&x](exit_kind how) {

@@ -20,6 +20,11 @@ struct term_report {
   exit_mode prior = exit_mode::none;
   std::string prior_holder;
 
+  /// The time that the command has run for; 0 if there is none.
+  std::int64_t due_us = 0;
+  /// That time is earlier than the one of the call, which is still to follow.
+  bool is_earlier = false;
+
   /// When the lease was granted, by the store's clock; 0 if it was not.
   std::int64_t began_us = 0;
 
@@ -56,6 +61,9 @@ struct term_report {
   /// Ctrl-C or Ctrl-\ while the command had the terminal.
   bool stopped = false;
 
+  /// We have passed on a signal that ends most commands, such as HUP.
+  bool was_signalled = false;
+
   /// A pause or a handover has prevented or ended the run.
   bool obeyed_wish() const {
     return code == ec::paused || code == ec::handover;
@@ -80,6 +88,10 @@ int exit_code_of(const term_report& x, int held_exit);
 
 /// Whether `lead` tries to become the leader again after the attempt `x`.
 bool should_repeat(const term_report& x, const run_settings& settings);
+
+/// Says that a command or a batch now runs for a time before that of its call.
+std::string earlier_run_notice(const std::string& work_id,
+                               internal::store_time due);
 
 /// Explains the outcome on standard error, if it needs explaining.
 void print_outcome(const term_report& x, const run_settings& settings,

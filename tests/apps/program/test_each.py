@@ -182,6 +182,19 @@ class OnOneStore(EachTest):
         self.assertIn("paused", self.each(["x"], code=80).err)
         self.assertEqual(self.take_done(), [])
 
+    def test_a_batch_whose_prefix_is_paused_does_not_start(self):
+        self.call("pause", "--prefix", "b/")
+        self.assertIn("paused", self.each(["x"], code=80).err)
+        self.call("resume", "b/")
+        self.each(["x"])
+        self.assertEqual(self.take_done(), ["x"])
+
+    def test_the_time_limit_is_not_that_of_the_batch(self):
+        self.each(range(5), "--once", "--time-limit=2s",
+                  command=["sh", "-c", "sleep 0.5"])
+        self.assertEqual(self.world.show("b/")["last_run"]["ending"],
+                         "succeeded")
+
     # contract 537
     def test_each_day_runs_all_lines_and_only_the_batch_is_late(self):
         found = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
