@@ -22,6 +22,14 @@ state_case case_of(const run_spec& spec, const planned_run& plan) {
   return result;
 }
 
+/// A time of another calendar that the planner gives up may be stored as later
+/// than the run's date.
+state_kind kind_for(const state_case& old, const planned_run& plan) {
+  auto kind = kind_of(old);
+  auto is_given_up = time_if_set(plan.note.given_up_us) == old.origin.due;
+  return kind == state_kind::later && is_given_up ? state_kind::earlier : kind;
+}
+
 /// A run without a due time that resumes the checkpoint of a named time is a
 /// run for that time, unless a schedule decides its time.
 std::optional<store_time> inherited_due(const run_spec& spec,
@@ -184,7 +192,7 @@ fallible<run_beginning> begin_run(const run_spec& spec, planned_run plan,
     return fail_with(ec::retire, {});
   auto old = case_of(spec, plan);
   old.origin.is_finished |= is_success(found.exit, found.reason);
-  auto kind = kind_of(old);
+  auto kind = kind_for(old, plan);
   auto use = !found.state || plan.discards_state ? state_use::clear
                                                  : use_of(kind, spec.state);
   if (use == state_use::refuse)
@@ -229,7 +237,7 @@ std::string unfinished_warning(const run_spec& spec, const planned_run& plan,
   auto old = case_of(spec, plan);
   auto given_up = time_if_set(plan.note.given_up_us);
   auto use = plan.past && plan.past->unfinished_since
-               ? use_of(kind_of(old), spec.state)
+               ? use_of(kind_for(old, plan), spec.state)
                : state_use::resume;
   if (use == state_use::clear)
     return title + " discards the unfinished checkpoint of "

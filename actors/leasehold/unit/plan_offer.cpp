@@ -83,6 +83,18 @@ private:
 
   // -- the time of the call ---------------------------------------------------
 
+  /// The success under another calendar that leaves out the time of the call.
+  std::optional<store_time> success_in_its_place() const {
+    auto done = open_.success_in_place_of(present_);
+    if (done || present_ >= owed_)
+      return done;
+    // The call has waited so long that the ledger has lost the zone of the
+    // successes around its time, so any of them may be in its period.
+    auto near = open_.done_before(times_.next(present_));
+    auto is_between = near > times_.latest(present_ - duration{1});
+    return is_between && near != present_ ? near : std::nullopt;
+  }
+
   fallible<> check_present() const {
     if (offer_.present.again)
       return {};
@@ -99,7 +111,7 @@ private:
                        formatted("the run of {} for {} was cancelled; to run "
                                  "it all the same, {}",
                                  title, night_name(present_), use_again));
-    if (auto done = open_.success_in_place_of(present_))
+    if (auto done = success_in_its_place())
       return fail_with(
         ec::not_due,
         formatted("{} has succeeded for {} under another expression or zone, "
