@@ -19,6 +19,7 @@
 #include "leasehold/unit/due_reading.hpp"
 #include "leasehold/unit/past.hpp"
 #include "leasehold/unit/plan_call.hpp"
+#include "leasehold/unit/reporter.hpp"
 
 #include <algorithm>
 #include <cstdint>
@@ -149,6 +150,8 @@ private:
     /// the call waits for its clock.
     sequel then = sequel::none;
     std::optional<duration> clock_wait{};
+    /// The schedule by which the call's date was read.
+    std::optional<calendar> times_of_pool{};
     bool awaits_holder = false;
     bool is_stopped = false;
   };
@@ -338,6 +341,8 @@ private:
     if (!got)
       return end_run(x, failed_run(got.error()));
     named.is_date = false;
+    if (const auto* who = unit_reporter{all}.member_for(x.work_id, &record))
+      x.times_of_pool = calendar::from_text(who->schedule);
     // The schedule of the unit's pool takes the place of the caller's.
     if (*got != named.due)
       x.spec.when = when::named_time{*got, false, named.again, named.gap};
@@ -553,6 +558,8 @@ private:
       return refuse({ec::not_due, ec::none, {}});
     }
     x.then = plan.then;
+    if (!plan.times)
+      plan.times = x.times_of_pool;
     admit(x, {grant.number, std::make_shared<planned_run>(to_planned_run(
                               std::move(plan), std::move(facts)))});
   }

@@ -171,6 +171,9 @@ void add_unaccounted(unit_ledger& to, const history_entry& run,
 void add_dropped(unit_ledger& to, std::span<const history_entry> entries) {
   time_set found;
   for (const auto& run : entries) {
+    // A reset forgets the times of a clock that was ahead.
+    if (run.ending == run_ending::reset)
+      found.erase({run.began, ledger_end});
     if (run.is_mark() || !run.due)
       continue;
     found.erase({*run.due, *run.due});
