@@ -31,18 +31,6 @@ public:
     return "leasehold.batch_worker";
   }
 
-  void take(run_progress progress) {
-    note_.progress = progress;
-    store_if_changed();
-  }
-
-  void end(work_result result) {
-    result.note.progress = note_.progress;
-    if (result.code != ec::none || result.reason != release_reason::none)
-      result.state = state();
-    finish(this, job_, std::move(result));
-  }
-
 protected:
   caf::behavior make_behavior() override {
     watches_.add(this, job_.hold, [this](const caf::error&) { give_way(); });
@@ -52,6 +40,11 @@ protected:
         .then([](const confirmation&) {}, [](const caf::error&) {});
     return exit_aware(
       this, [this](caf::exit_msg&) { give_way(); },
+      [this](note_request& x) {
+        note_ = std::move(x.note);
+        store_if_changed();
+      },
+      [this](work_result& x) { end(std::move(x)); },
       [](actor_task& x) { x.run(); });
   }
 
@@ -65,6 +58,13 @@ private:
     if (const auto& x = note_.progress)
       text += formatted(R"(,"done":{},"total":{})", x->done, x->total);
     return text + '}';
+  }
+
+  void end(work_result result) {
+    result.note.progress = note_.progress;
+    if (result.code != ec::none || result.reason != release_reason::none)
+      result.state = state();
+    finish(this, job_, std::move(result));
   }
 
   void give_way() {
@@ -106,11 +106,6 @@ private:
   bool is_pausing_ = false;
 };
 
-batch_worker* batch_worker_behind(const caf::actor& handle) {
-  return static_cast<batch_worker*>(
-    caf::actor_cast<caf::abstract_actor*>(handle));
-}
-
 } // namespace
 
 std::uint64_t digest_of_lines(std::span<const std::string> work_ids) {
@@ -130,15 +125,11 @@ caf::actor spawn_batch_worker(caf::actor_system& sys, assignment job,
 }
 
 void note_batch_progress(const caf::actor& worker, run_progress progress) {
-  post_anon(worker,
-            actor_task{std::bind_front(&batch_worker::take,
-                                       batch_worker_behind(worker), progress)});
+  post_anon(worker, note_request({}, {.progress = progress}));
 }
 
 void end_batch(const caf::actor& worker, work_result result) {
-  post_anon(worker, actor_task{std::bind_front(&batch_worker::end,
-                                               batch_worker_behind(worker),
-                                               std::move(result))});
+  post_anon(worker, std::move(result));
 }
 
 } // namespace leasehold::app
