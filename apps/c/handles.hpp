@@ -16,7 +16,7 @@ namespace leasehold::c {
 
 /// The table of the objects behind one type of handle. A handle is a number
 /// that is never reused or dereferenced, so a caller can safely pass any value.
-/// Handles are odd, so none is the address of an object, and their low three
+/// Handles are odd, so none is the address of an object, and their low four
 /// bits are `T::tag`, which tells the types apart.
 template <class Handle, class T>
 class handles {
@@ -61,7 +61,7 @@ public:
   }
 
 private:
-  static constexpr std::uintptr_t step = 8;
+  static constexpr std::uintptr_t step = 16;
   static constexpr std::uintptr_t origin = 0x1EA5'E000 + T::tag;
 
   struct table {

@@ -6,6 +6,7 @@
 
 #include "job_event.hpp"
 #include "log.hpp"
+#include "series.hpp"
 #include "steps.hpp"
 
 #include <array>
@@ -15,6 +16,15 @@ using namespace leasehold::c;
 using leasehold::internal::lent_thread;
 
 namespace {
+
+fleet::missed_mode missed_of(const leasehold_terms& terms) {
+  auto mode = fleet::missed_mode::once;
+  if (auto name = text("missed", terms.missed);
+      terms.missed != nullptr && !from_string(name, mode))
+    refuse("missed " + internal::printable(name)
+           + " is unknown; write once or all");
+  return mode;
+}
 
 internal::run_request request_of(const leasehold_terms& terms) {
   if (terms.due != nullptr && *terms.due == '\0')
@@ -26,7 +36,7 @@ internal::run_request request_of(const leasehold_terms& terms) {
   internal::run_request request{
     .owner = internal::run_owner::foreign,
     .every = text("every", terms.every),
-    .cannot_repeat = "an acquire gives one job",
+    .missed = missed_of(terms),
     .once = terms.once != 0,
     .at_most_every = seconds("at_most_every", terms.at_most_every),
     .again = terms.again != 0,
@@ -46,6 +56,10 @@ internal::run_request request_of(const leasehold_terms& terms) {
     request.afresh = terms.afresh != 0;
   if (terms.wait != 0)
     request.wait = true;
+  // The Python package puts its own words in the place of these.
+  if (terms.series == nullptr)
+    request.cannot_repeat = "these terms give one job; add a series from "
+                            "leasehold_open_series";
   return request;
 }
 
@@ -56,9 +70,9 @@ duration grace_of(const leasehold_terms& terms) {
 std::unique_ptr<blocking::open_job> open_job_of(client_state& owner,
                                                 const std::string& work_id,
                                                 const leasehold_terms& terms,
+                                                internal::store_time called,
                                                 const std::stop_token& stop) {
-  auto spec = internal::resolve(request_of(terms),
-                                internal::to_time(system_store_clock()()));
+  auto spec = internal::resolve(request_of(terms), called);
   if (terms.lock == 0 && terms.shared == 0)
     return blocking::open_run::start(owner.leases, work_id, std::move(spec),
                                      stop, grace_of(terms),
@@ -87,8 +101,9 @@ thread_local const auto step_of_thread = std::make_shared<char>();
 /// Passes the stop of a client on to one job. The request for a lock or a place
 /// that is part of a step is spared until its grant, or for its `stop_delay`.
 struct job_stop {
-  job_stop(client_state& owner, const leasehold_terms& terms)
-    : of_client(owner.stop.get_token()),
+  job_stop(client_state& owner, const leasehold_terms& terms,
+           std::stop_source of_series)
+    : own(std::move(of_series)), of_client(owner.stop.get_token()),
       on_last(owner.stops->for_good.get_token(),
               [this] { own.request_stop(); }) {
     auto grace = grace_of(terms);
@@ -127,13 +142,16 @@ struct job_state {
 
   job_state(client_state& owner, const std::string& work_id,
             const leasehold_terms& terms)
-    : stop(owner, terms),
-      own(open_job_of(owner, work_id, terms, stop.own.get_token())), run(*own),
-      table(owner.table), store(owner.store),
+    : series(terms.series != nullptr ? all_series::get(terms.series)
+                                     : std::make_shared<series_state>()),
+      stop(owner, terms, series->stop),
+      own(open_job_of(owner, work_id, terms, series->called,
+                      stop.own.get_token())),
+      run(*own), table(owner.table), store(owner.store),
       max_state_bytes(owner.max_state_bytes), stops(owner.stops),
       tells_token(terms.lock == 0 || owner.has_tokens),
       is_lock(terms.lock != 0) {
-    // nop
+    series->has_sequel = false;
   }
 
   void describe_grant() {
@@ -149,7 +167,8 @@ struct job_state {
              found.holder_id.c_str(),
              table.c_str(),
              store.c_str(),
-             run.is_afresh() ? 1 : 0};
+             run.is_afresh() ? 1 : 0,
+             run.date().c_str()};
   }
 
   job_event& event(int number) {
@@ -160,6 +179,8 @@ struct job_state {
     return events.at(static_cast<std::size_t>(number));
   }
 
+  /// The caller's, or else one for this job alone.
+  std::shared_ptr<series_state> series;
   job_stop stop;
   std::unique_ptr<blocking::open_job> own;
   blocking::open_job& run;
@@ -259,7 +280,10 @@ call_state begin_release(leasehold_job* job, int mode, const char* failure) {
     x->stops->on_further_stop.erase(pos);
   };
   guard.unlock();
-  return {{x.get(), unlist}, call};
+  return {{x.get(), unlist}, call, [own = x.get()](auto& got) {
+            if (got)
+              own->series->has_sequel = own->run.has_sequel();
+          }};
 }
 
 /// Lends this thread to the actors for about the time `limit`.

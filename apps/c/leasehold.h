@@ -22,6 +22,9 @@ typedef struct leasehold_client leasehold_client;
 /** One run of a unit of work, from the request for its lease to the release. */
 typedef struct leasehold_job leasehold_job;
 
+/** The runs that one call with `every` makes; see leasehold_open_series. */
+typedef struct leasehold_series leasehold_series;
+
 /** What the calls return. Treat a code that is not listed as a failure. */
 enum {
   LEASEHOLD_OK = 0,
@@ -161,6 +164,12 @@ typedef struct leasehold_terms {
    * built on it set this for a thread that has got the name from one of them.
    */
   int64_t nested;
+  /* With a `series`, the job for `every` may be for an earlier time, and have a
+   * sequel. Without one, an unfinished earlier time is given up. */
+  leasehold_series* series;
+  /* "once": finish an earlier run only if it was just cut short. "all": first
+   * run each time that was missed. That needs `every` and a `series`. */
+  const char* missed;
 } leasehold_terms;
 
 /** A granted lease. The job owns it. Later versions may append fields. */
@@ -176,6 +185,9 @@ typedef struct leasehold_grant {
   const char* table; /* the store's, which names its SQL routines */
   const char* store; /* its kind, such as "postgresql" */
   int64_t afresh;    /* a success clears the checkpoint, as the terms imply */
+  /* The date of leasehold_due in the zone of the schedule, as in "2027-03-01";
+   * empty if the run has no due time. */
+  const char* date;
 } leasehold_grant;
 
 /** Asks for a lease, and returns at once. `terms` may be NULL. A lease is
@@ -267,6 +279,22 @@ enum {
  * also if its lease was lost or the store did not answer. Waits out an outage
  * until the window ends, for a minute at most. */
 int leasehold_release(leasehold_job* job, int exit_mode, const char* failure);
+
+/* -- several runs in one call ---------------------------------------------- */
+
+/** Begins a call with `every`, whose time is now. Put the series into the
+ * terms, acquire, work and release, and repeat that while there is a sequel.
+ * The call has failed if any of its runs has. A later request may fail with
+ * NOT_DUE. After leasehold_stop_job, all later ones fail with CANCELLED. */
+int leasehold_open_series(leasehold_series** series);
+
+/** Whether the latest job of the series is released, and another run is to
+ * follow. None follows a refusal, a stop, a loss, a retirement or a dry run,
+ * nor a failure if `missed` is "all". */
+int leasehold_has_sequel(leasehold_series* series, int* has_sequel);
+
+/** Ends a series. Its jobs stay valid. */
+int leasehold_close_series(leasehold_series* series);
 
 /* -- waiting in steps ------------------------------------------------------ */
 

@@ -25,21 +25,9 @@ static void save(leasehold_job* job, int sent) {
   check(leasehold_checkpoint(job, state, (size_t)size));
 }
 
-static void send_invoices(const char* url, const char* holder, int stop_at) {
-  leasehold_options options = {.size = sizeof options, .holder = holder};
-  leasehold_client* client;
-  check(leasehold_open(url, &options, &client));
-
-  leasehold_terms terms = {.size = sizeof terms, .every = "day"};
-  leasehold_job* job;
-  const leasehold_grant* grant;
-  int code = leasehold_acquire(client, "invoices", &terms, &job, &grant);
-  if (code == LEASEHOLD_NOT_DUE) {
-    printf("%s: the night is done\n", holder);
-    check(leasehold_close(client));
-    return;
-  }
-  check(code);
+static void send_invoices(leasehold_client* client, leasehold_job* job,
+                          const leasehold_grant* grant, int stop_at) {
+  const char* holder = grant->holder;
   int sent = grant->state ? atoi(grant->state) : 0;
   printf("%s: found %d sent, prior exit %s\n", holder, sent, grant->prior_exit);
 
@@ -56,12 +44,35 @@ static void send_invoices(const char* url, const char* holder, int stop_at) {
 
   int exit_mode = sent < total ? LEASEHOLD_ABANDONED : LEASEHOLD_FINISHED;
   check(leasehold_release(job, exit_mode, nullptr));
+}
+
+static void run_tonight(const char* url, const char* holder, int stop_at) {
+  leasehold_options options = {.size = sizeof options, .holder = holder};
+  leasehold_client* client;
+  check(leasehold_open(url, &options, &client));
+
+  // A series first finishes an earlier night, if that was just cut short.
+  leasehold_terms terms = {.size = sizeof terms, .every = "day"};
+  check(leasehold_open_series(&terms.series));
+  for (int has_sequel = 1; has_sequel;) {
+    leasehold_job* job;
+    const leasehold_grant* grant;
+    int code = leasehold_acquire(client, "invoices", &terms, &job, &grant);
+    if (code == LEASEHOLD_NOT_DUE) {
+      printf("%s: the night is done\n", holder);
+      break;
+    }
+    check(code);
+    send_invoices(client, job, grant, stop_at);
+    check(leasehold_has_sequel(terms.series, &has_sequel));
+  }
+  check(leasehold_close_series(terms.series));
   check(leasehold_close(client));
 }
 
 int main(int argc, char** argv) {
   const char* url = argc > 1 ? argv[1] : "sqlite:c.db";
-  send_invoices(url, "a", 2);
-  send_invoices(url, "b", -1);
-  send_invoices(url, "c", -1);
+  run_tonight(url, "a", 2);
+  run_tonight(url, "b", -1);
+  run_tonight(url, "c", -1);
 }

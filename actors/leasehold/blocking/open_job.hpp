@@ -81,6 +81,11 @@ public:
     return due_us_;
   }
 
+  /// See run_info::date.
+  const std::string& date() const noexcept {
+    return date_;
+  }
+
   /// Whether a success clears the checkpoint.
   bool is_afresh() const noexcept {
     return is_afresh_;
@@ -107,10 +112,17 @@ public:
   /// its `stop_reason`. Call it once.
   virtual open_call_ptr finish(work_result outcome, bool has_read_stop) = 0;
 
+  /// Whether the run has ended, and its call has another run to make. See
+  /// run_series.hpp.
+  virtual bool has_sequel() const {
+    return false;
+  }
+
 protected:
   /// A run sets these in `begin`. A lock has none of them.
   prior found_;
   std::int64_t due_us_ = 0;
+  std::string date_;
   bool is_afresh_ = false;
 
 private:

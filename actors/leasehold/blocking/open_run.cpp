@@ -4,6 +4,7 @@
 #include "leasehold/blocking/rendezvous.hpp"
 #include "leasehold/blocking/token_call.hpp"
 #include "leasehold/protocol/run_end.hpp"
+#include "leasehold/protocol/run_series.hpp"
 #include "leasehold/renewal/hold.hpp"
 
 #include <atomic>
@@ -95,6 +96,7 @@ public:
         tok_ = job->tok;
         found_ = std::move(job->found);
         due_us_ = job->info.due_us;
+        date_ = std::move(job->info.date);
         is_afresh_ = job->control->spec->state.is_afresh();
         has_begun_ = true;
       }
@@ -179,6 +181,11 @@ public:
       handoff_->answer(handoff_->refusal());
     }
     return std::make_shared<release_call>(*this, has_read_stop);
+  }
+
+  bool has_sequel() const override {
+    auto got = handoff_->wait_for_answer(duration::zero());
+    return has_begun_ && got && leasehold::internal::has_sequel(*got);
   }
 
 private:
@@ -286,8 +293,8 @@ private:
   /// Held while a read, renewal or checkpoint passes `check` and is sent, so
   /// that the release in `finish` cannot overtake it.
   std::mutex order_;
-  /// Once this is true, other threads may read `tok_`, `found_`, `due_us_` and
-  /// the pointers in `signals_`.
+  /// Once this is true, other threads may read `tok_`, `found_`, `due_us_`,
+  /// `date_` and the pointers in `signals_`.
   std::atomic<bool> has_begun_{false};
   leasehold::token tok_;
   std::optional<std::stop_callback<std::function<void()>>> on_stop_;

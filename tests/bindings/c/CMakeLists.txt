@@ -1,5 +1,5 @@
 leasehold_add_test(c LINK leasehold::c Threads::Threads LABELS unit
-  SOURCES arguments_test.cpp handles_test.cpp leases_test.cpp)
+  SOURCES arguments_test.cpp handles_test.cpp leases_test.cpp series_test.cpp)
 leasehold_unity(c_test)
 
 if(LEASEHOLD_SANITIZE)

@@ -115,10 +115,10 @@ BOOST_AUTO_TEST_CASE(the_longest_times_do_not_overflow) {
   options.store_timeout = years;
   BOOST_TEST(ok(leasehold_close(client)));
   BOOST_REQUIRE(ok(leasehold_open("memory:", &options, &client)));
-  BOOST_TEST(
-    ok(acquire("a", {sizeof(leasehold_terms), 1, 0, years, years, years, 0,
-                     years, years, 0, nullptr, 0, years, 0, 0, years, 0, 0,
-                     nullptr, 0, 0})));
+  auto terms = with(&leasehold_terms::wait, 1);
+  terms.timeout = terms.poll = terms.at_most_every = terms.time_limit = years;
+  terms.grace = terms.late_after = terms.stop_delay = years;
+  BOOST_TEST(ok(acquire("a", terms)));
   BOOST_TEST(ok(leasehold_stop(client)));
   BOOST_TEST(ok(release()));
 }
