@@ -64,10 +64,16 @@ for kind in Error, Interrupted, *CLASSES.values():
     kind.__module__ = "leasehold"
 
 
+#: Why a call cannot repeat its work, for C and for Python.
+ONE_RUN = ("these terms give one job; add a series from leasehold_open_series",
+           "a `with` block runs once; pass a function to leases.run or "
+           "leases.run_async")
+
+
 def in_python(line: str) -> str:
     """Rewrites a line of a message that offers terms of the C interface."""
     if not line.startswith("  ."):
-        return line
+        return line.replace(*ONE_RUN)
     for old, new in ((".no_afresh = 1", "afresh=False"), (" = 1", "=True"),
                      (" = ", "="), (" .", " "), ("//", "#")):
         line = line.replace(old, new)

@@ -22,6 +22,7 @@ from ._steps.calls import call, to_end
 from ._steps.turns import Turns
 
 if TYPE_CHECKING:
+    from datetime import date as Date
     from datetime import datetime, timedelta
 
     from ._checkpoints.drivers import Driver
@@ -106,6 +107,20 @@ class BaseJob:
             return None
         return (datetime.fromisoformat(due) if isinstance(due, str)
                 else datetime.fromtimestamp(due, timezone.utc))
+
+    @property
+    def date(self) -> "Date | None":
+        """The date of `due` in the zone of the schedule; or None."""
+        from datetime import date
+        if not self._grant.due:
+            return None
+        if not self._grant.date:
+            # The date in UTC would be a day off in some zones.
+            raise error("config_invalid",
+                        f"the date of {self.work_id!r} is unknown, since "
+                        "LEASEHOLD_DATE is not set; start this script with "
+                        "leasehold 0.8 or later, and pass that variable on")
+        return date.fromisoformat(self._grant.date)
 
     @property
     def raw_state(self) -> bytes:

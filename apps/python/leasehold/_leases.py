@@ -2,22 +2,21 @@
 """Leases that this process holds itself, through the C library."""
 
 import os
-from contextlib import AsyncExitStack, ExitStack, suppress
+from contextlib import suppress
 from ctypes import byref, sizeof
 from functools import partial
-from typing import TYPE_CHECKING, Any, Callable, NamedTuple
+from typing import TYPE_CHECKING, Any, Callable, Literal, NamedTuple
 
 from . import _hooks as hooks
-from ._errors import NotDue, interrupted
 from ._hold import Hold
 from ._holding.client import Clients
 from ._holding.request import OwnRequest
-from ._job import BaseJob, Job
+from ._job import Job
 from ._lock import Lock
 from ._native import library as c
 from ._process import green
-from ._process.log import INFO, log
 from ._process.signals import Handler, signal
+from ._series import Series
 from ._steps.calls import call, refuse_async, to_end
 
 if TYPE_CHECKING:
@@ -31,12 +30,6 @@ class Holder(NamedTuple):
     contact: str
     token: int
     left: float  #: seconds, unless the lease is renewed or released
-
-
-def has_succeeded(job: BaseJob) -> bool:
-    if job.was_stopped:
-        raise interrupted(job.work_id, job._read_stop or "stop")
-    return True
 
 
 class Leases:
@@ -76,29 +69,32 @@ class Leases:
 
         Returns True if that has succeeded, and False without a call if the
         work is done already. A run that was stopped raises Interrupted.
+
+        With `every`, `fn` may be called several times, so take the date from
+        `job.date`. If a stop or a crash has just cut an earlier time short,
+        that is finished first. Should it fail, its exception is raised after
+        the run for the time of this call, or is the context of that run's.
+        With `missed="all"`, each time that was missed runs first, the oldest
+        at the start, and a failure ends the call.
         """
         refuse_async(fn)
-        with ExitStack() as block:
-            try:
-                job = block.enter_context(self.hold(work_id, **options))
-            except NotDue as done:
-                log(INFO, "%s", done)
-                return False
-            to_end(call("leases.run", False, fn, job))
-        return has_succeeded(job)
+        with Series() as series:
+            while series.goes_on:
+                hold = series.joined_by(self.hold(work_id, **options))
+                with series.next_run(), hold as series.job:
+                    to_end(call("leases.run", False, fn, series.job))
+        return series.runs > 0
 
     async def run_async(self, work_id: str, fn: "Callable[[AsyncJob], object]",
                         **options: Any) -> bool:
         """Like `run`, but with `async with`, and awaits what `fn` returns."""
-        async with AsyncExitStack() as block:
-            try:
-                job = await block.enter_async_context(
-                    self.hold(work_id, **options))
-            except NotDue as done:
-                log(INFO, "%s", done)
-                return False
-            await call("leases.run_async", True, fn, job)
-        return has_succeeded(job)
+        with Series() as series:
+            while series.goes_on:
+                hold = series.joined_by(self.hold(work_id, **options))
+                with series.next_run():
+                    async with hold as series.job:
+                        await call("leases.run_async", True, fn, series.job)
+        return series.runs > 0
 
     def hold(self, work_id: str, *, every: str | None = None,
              once: bool = False, wait: bool = False,
@@ -111,13 +107,16 @@ class Leases:
              grace: "float | timedelta" = 10, dry_run: bool = False,
              due: "date | str | None" = None, again: bool = False,
              late_after: "float | timedelta | None" = None,
-             discard: bool = False) -> Hold:
+             discard: bool = False,
+             missed: Literal["once", "all"] = "once") -> Hold:
         """Holds a lease for a `with` or `async with` block.
 
         With `every`, the work succeeds once in each "hour", "day" or period of
         a cron expression such as "CRON_TZ=UTC 0 2 * * mon", and is late if one
         is missed. With `once`, it succeeds one time. Both imply `wait` and
         `afresh`, and raise NotDue if the work is done, unless `again` is true.
+        A block runs once, so it gives up an unfinished earlier period, and
+        `missed="all"` is only for `run` and `run_async`.
 
         Entering the block raises NotGranted unless the lease is free. With
         `wait` it waits for the lease for ever, and with `timeout` for that
@@ -138,7 +137,8 @@ class Leases:
 
         `due` names the night that the run is for: a date, a datetime with a
         time zone, or the text of `leasehold run --due`. If that night has
-        succeeded, entering raises NotDue, unless `again` is true. `leasehold
+        succeeded, entering raises NotDue, unless `again` is true. A night
+        whose unfinished checkpoint was discarded needs `again` too. `leasehold
         check` reports the work as late if no success follows within
         `late_after`.
         """
@@ -157,7 +157,8 @@ class Leases:
             bool(dry_run), c.due_text(due), bool(again),
             c.positive("late_after", late_after), discard=bool(discard),
             no_afresh=afresh is not None and not afresh,
-            every=c.text("every", every), once=bool(once))
+            every=c.text("every", every), once=bool(once),
+            missed=c.text("missed", missed))
         return Hold(OwnRequest(self._clients, work_id, terms))
 
     def lock(self, name: str, *, timeout: "float | timedelta | None" = None,

@@ -230,7 +230,7 @@ class PoolRun:
         return Grant(variable("WORK_ID"), variable("HOLDER_ID"),
                      int(variable("TOKEN") or 0),
                      self.read(None), prior, "", "", variable("DUE"),
-                     bool(variable("AFRESH")))
+                     bool(variable("AFRESH")), variable("DATE"))
 
     def window(self) -> tuple[float, str | None]:
         reply = self._ask(None, op="window")

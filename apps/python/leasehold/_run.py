@@ -36,6 +36,7 @@ class Grant(NamedTuple):
     store: str  #: its kind; empty if only the pool knows it
     due: "int | str"  #: in seconds, or as a pool writes it; false if none
     is_afresh: bool  #: whether a success clears the checkpoint
+    date: str  #: of `due` in the schedule's zone; empty if none is known
 
 
 class Patience:
@@ -104,6 +105,8 @@ class Request:
     name = ""  #: the work ID, or the name of its semaphore
     ttl = FOR_EVER  #: of a lease that this process renews itself
     has_time_limit = is_dry_run = is_pooled = is_place = False
+    #: Is told of each source that `each` has read, and of its number of items.
+    on_items: Callable[[object, int], None] | None = None
 
     def is_prepared(self) -> bool:
         return True

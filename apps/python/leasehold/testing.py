@@ -7,12 +7,13 @@ import tempfile
 from contextlib import ExitStack, contextmanager
 from datetime import date
 from pathlib import Path
-from typing import Any, Iterator
+from typing import Any, Iterator, Literal
 from urllib.parse import quote
 
 from ._errors import error
 from ._holding.client import SINGLE_MOUNT, sqlite_url
 from ._leases import Leases
+from ._series import Series
 from ._testing.django_store import clear_table, url_of_test_database
 from ._testing.redirect import Event, Redirect
 
@@ -105,22 +106,28 @@ class Store:
     def run(self, work_id: str, *, every: str | None = None,
             once: bool = False, afresh: bool | None = None,
             retired_exit: int | None = None, due: date | str | None = None,
-            again: bool = False) -> Iterator[None]:
+            again: bool = False,
+            missed: Literal["once", "all"] = "once") -> Iterator[None]:
         """Holds a lease for `current_job()`, as `leasehold run` does.
 
         Call your script's code in the block. An exit with 0 or `retired_exit`
         ends the block quietly, and any other is passed on as SystemExit. If
         the work is done for `every`, `once` or `due`, entering raises NotDue.
+
+        The block is one start of the script. With `every`, that may be for an
+        earlier time, and the next block then stands for the start after it.
         """
-        with (Leases(self.url) as leases,
-              leases.hold(work_id, every=every, once=once, afresh=afresh,
-                          due=due, again=again) as job,
+        with (Series() as series, Leases(self.url) as leases,
+              series.joined_by(leases.hold(
+                  work_id, every=every, once=once, afresh=afresh, due=due,
+                  again=again, missed=missed)) as job,
               variables(SOCKET=NO_SOCKET, WORK_ID=work_id,
                         HOLDER_ID=job.holder, TOKEN=str(job._grant.token),
                         PRIOR_EXIT=job.prior.exit,
                         PRIOR_REASON=job.prior.reason,
                         PRIOR_HOLDER=job.prior.holder,
                         DUE=f"{job.due:%Y-%m-%dT%H:%M:%SZ}" if job.due else "",
+                        DATE=job._grant.date,
                         AFRESH="1" * job._grant.is_afresh),
               self._redirect.as_pool(job) as pool):
             try:

@@ -29,7 +29,7 @@ leasehold_test_python(each sqlite test_run test_each test_each_checkpoints
   test_each_processes test_each_transactions)
 leasehold_test_python(outages sqlite test_outages test_time_limits)
 leasehold_test_python(locks sqlite test_locks test_term)
-leasehold_test_python(nights sqlite test_nights test_killed_nights)
+leasehold_test_python(nights sqlite test_nights test_killed_nights test_series)
 leasehold_test_python(relay sqlite test_relay)
 leasehold_test_python(recipes postgres test_recipes)
 leasehold_test_python(loops postgres test_loops)

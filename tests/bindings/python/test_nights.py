@@ -28,7 +28,7 @@ class Nights(HolderTest):
         with suppress(OSError), self.leases.hold(
                 "w", due=due, afresh=True, **terms) as job:
             found = job.state
-            job.checkpoint(str(job.due.date()))
+            job.checkpoint(str(job.date))
             if fails:
                 raise OSError
         return found
@@ -55,6 +55,16 @@ class Nights(HolderTest):
         self.assertEqual(self.night(SECOND, fails=True), "2026-03-02")
         with self.assertLogs("leasehold"):
             self.assertIsNone(self.night(FIRST, discard=True))
+
+    # contract 625
+    def test_a_night_whose_checkpoint_was_dropped_needs_again(self):
+        self.night(FIRST, fails=True)
+        with self.assertLogs("leasehold"):
+            self.night(SECOND)
+        with self.assertRaisesRegex(leasehold.Error, "`again`") as caught:
+            self.night(FIRST)
+        self.assertNotIsInstance(caught.exception, leasehold.NotGranted)
+        self.assertIsNone(self.night(FIRST, again=True))
 
     def test_a_night_resumes_only_itself_and_succeeds_once(self):
         self.assertIsNone(self.night(FIRST, fails=True))
@@ -114,6 +124,7 @@ class OnOneStore(HolderTest):
                         pool.told)
         with self.leases.hold("w", due=FIRST, wait=True) as job:
             self.assertEqual(job.due.isoformat(), "2026-03-02T03:00:00+00:00")
+            self.assertEqual(job.date, FIRST)
         self.assert_refused("no due time on 2026-03-02", due=SECOND)
         pool.stop()
         self.assert_refused("pool that is not running", due=FIRST)
@@ -142,7 +153,7 @@ class OnOneStore(HolderTest):
             for due in FIRST, FIRST, SECOND:
                 with (suppress(OSError), store.run("w", afresh=True, due=due),
                       leasehold.current_job() as job):
-                    seen.append((job.due.date(), job.state))
+                    seen.append((job.date, job.state))
                     job.checkpoint(1)
                     raise OSError
         self.assertEqual(seen, [(FIRST, None), (FIRST, 1), (SECOND, None)])
@@ -237,10 +248,13 @@ class InNewYork(HolderTest):
         self.assertEqual(self.steps(2, job), list(steps))
         self.assertRegex(self.on(2, job), r"^.* has already succeeded .*\n$")
 
-    def play_items(self, job, items, after_failure):
-        """Only a retry in the same night skips the items that are done."""
+    def play_items(self, job, items, after_failure, crashes=False):
+        """A failed night is given up in the next. If the job `crashes`, it is
+        finished first: the store sees through the step of the clock, so that
+        crash has only just happened."""
         self.assertEqual(self.steps(1, job, fails=True)[:3], [1, 2, 3])
-        self.assertEqual(self.steps(2, job), list(items))
+        self.assertEqual(self.steps(2, job),
+                         after_failure * crashes + list(items))
         self.assertEqual(self.on(2, job), "")
         self.world.write("sleeps", "")
         self.on(3, job, fails=True)
@@ -259,7 +273,8 @@ class InNewYork(HolderTest):
     def test_the_python_job_of_the_readme(self):
         path = self.world.write(
             "job.py", BEFORE_README + sample("README.md", "python", ""))
-        self.play_items(f"{sys.executable} {path}", range(1, 6), [3, 4, 5])
+        self.play_items(f"{sys.executable} {path}", range(1, 6), [3, 4, 5],
+                        crashes=True)
 
     def test_the_shell_job_of_the_readme(self):
         _, send, _, job, *_ = sample("README.md", "sh", "send=").splitlines()
@@ -272,7 +287,8 @@ class InNewYork(HolderTest):
                 .replace("range(3)", "range(1, 6)")
                 .replace('["id"])\n\ndef', '["id"]); time.sleep(1)\n\ndef'))
         path = self.world.write("job.py", BEFORE_README + code)
-        self.play_items(f"{sys.executable} -u {path}", range(1, 6), [3, 4, 5])
+        self.play_items(f"{sys.executable} -u {path}", range(1, 6), [3, 4, 5],
+                        crashes=True)
 
     def test_the_crontab_line(self):
         self.play(self.crontab_line(), range(1, 6))
@@ -307,14 +323,16 @@ class InNewYork(HolderTest):
         cron = self.crontab_line()
         python = self.script(BACKUP_IN_PYTHON)
         whole = [1, 2, 3, 4, 5]
-        # A failure is resumed in its own night, by either, and in no other.
+        # Either resumes the other in its own night. The next night gives up
+        # cron's failure, but finishes Python's crash, as in `play_items`.
         self.assertEqual(self.steps(1, cron, fails=True), [1, 2, 3])
         self.assertEqual(self.steps(1, python), [3, 4, 5])
         self.assertEqual(self.steps(2, python, fails=True), [1, 2])
         self.assertEqual(self.steps(2, cron), [3, 4, 5])
-        for day, one, other in (3, cron, python), (5, python, cron):
+        for day, one, other, rest in ((3, cron, python, []),
+                                      (5, python, cron, [3, 4, 5])):
             self.on(day, one, fails=True)
-            self.assertEqual(self.steps(day + 1, other), whole)
+            self.assertEqual(self.steps(day + 1, other), rest + whole)
             self.assertEqual(self.steps(day + 1, one), [])
             self.on(day + 1, "leasehold check nightly --within 26h")
         self.assertIn("late", self.on(8, "leasehold check", fails=True))

@@ -179,7 +179,8 @@ class OwnRun:
                       x.prior_holder.decode())
         return Grant(x.work_id.decode(), x.holder.decode(), x.token,
                      string_at(x.state, x.state_size), prior, x.table.decode(),
-                     x.store.decode(), due.value, bool(x.afresh))
+                     x.store.decode(), due.value, bool(x.afresh),
+                     x.date.decode())
 
     def window(self) -> tuple[float, str | None]:
         left, reason = c_double(), c_char_p()

@@ -104,6 +104,10 @@ class OwnRequest(Request):
         """The block that a stop must not keep from this lock or place."""
         return Step.current() if self._terms.lock or self.is_place else None
 
+    def join(self, series: c_void_p) -> None:
+        """Makes this a run of a leasehold_series."""
+        self._terms.series = series
+
     def is_prepared(self) -> bool:
         return self._clients.own() is not None
 
@@ -170,8 +174,11 @@ class OwnRequest(Request):
             begun.set(Link(run, reads, before))
             client.runs[run] = _thread.get_ident()
             if not terms.lock and green.is_main_thread():
-                holds.add(run, partial(self._note_signal, run, bool(outer)),
+                holds.add(run, partial(self._stop_runs, run, bool(outer)),
                           task, terms.grace)
+                # The handlers of an earlier run may have had a signal since.
+                if clients.terminated_in == os.getpid() and not outer:
+                    run.stop()
             asked = client.handle, self._work, byref(terms), byref(job)
             if terms.lock and not task:
                 c.call("leasehold_begin_acquire", *asked, byref(run.found))
@@ -200,9 +207,12 @@ class OwnRequest(Request):
                 clients.announce()
                 holds.remove(run)
 
-    def _note_signal(self, own: OwnRun, is_spared: bool, lasts: bool) -> None:
+    def note_signal(self, lasts: bool) -> None:
         if lasts:
             self._clients.terminated_in = os.getpid()
+
+    def _stop_runs(self, own: OwnRun, is_spared: bool, lasts: bool) -> None:
+        self.note_signal(lasts)
         for run in list(self._clients.open().runs):
             if run.is_granted or (run is own and not is_spared):
                 run.stop()

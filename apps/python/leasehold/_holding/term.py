@@ -49,6 +49,8 @@ class Holds:
     def __init__(self) -> None:
         #: For each run, what notes the signal, and its task if it has one.
         self._runs: dict[OwnRun, tuple[Callable[[bool], None], Any]] = {}
+        # For each call that may begin another run, what notes the signal.
+        self._bridges: list[Callable[[bool], None]] = []
         self._handlers: list[HoldHandler] = []
         self._grace, self.is_dying = 0.0, False
         # The tasks that are inside `sparing`, and those among them that TERM
@@ -77,19 +79,38 @@ class Holds:
 
     def remove(self, run: OwnRun) -> None:
         """Call it after each release, also of a lock."""
-        if self._runs.pop(run, None) and not (self._runs or self.is_dying):
-            while self._handlers:
-                self._handlers.pop().deactivate()
-            self._grace = 0
-            with suppress(ValueError):
-                for number in SIGNALS:
-                    restore(number)
+        if self._runs.pop(run, None):
+            self._remove_idle_handlers()
         if self.is_dying and not (self._runs or Step.current()):
             die()
 
+    @contextmanager
+    def bridging(self, note: Callable[[bool], None]) -> Iterator[None]:
+        """Keeps the handlers of a run for the next, so that no signal between
+        the two goes unseen."""
+        if is_main := green.is_main_thread():
+            self._bridges.append(note)
+        try:
+            yield
+        finally:
+            # A fork has emptied the list.
+            if is_main and note in self._bridges:
+                self._bridges.remove(note)
+                self._remove_idle_handlers()
+
+    def _remove_idle_handlers(self) -> None:
+        if self._runs or self._bridges or self.is_dying:
+            return
+        while self._handlers:
+            self._handlers.pop().deactivate()
+        self._grace = 0
+        with suppress(ValueError):
+            for number in SIGNALS:
+                restore(number)
+
     def stop(self, lasts: bool) -> None:
         """If the stop `lasts`, no later hold begins."""
-        for note, _ in list(self._runs.values()):
+        for note in [x for x, _ in list(self._runs.values())] + self._bridges:
             note(lasts)
 
     def end(self) -> None:

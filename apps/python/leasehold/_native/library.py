@@ -40,7 +40,8 @@ class Terms(Structure):
                 ("shared", c_int64), ("stop_delay", c_double),
                 ("no_afresh", c_int64), ("discard", c_int64),
                 ("every", c_char_p), ("once", c_int64),
-                ("nested", c_int64)]
+                ("nested", c_int64), ("series", c_void_p),
+                ("missed", c_char_p)]
 
 
 class Grant(Structure):
@@ -49,7 +50,7 @@ class Grant(Structure):
                 ("state_size", c_size_t), ("prior_exit", c_char_p),
                 ("prior_reason", c_char_p), ("prior_holder", c_char_p),
                 ("table", c_char_p), ("store", c_char_p),
-                ("afresh", c_int64)]
+                ("afresh", c_int64), ("date", c_char_p)]
 
 
 def candidates() -> Iterator[str]:

@@ -49,9 +49,13 @@ async def each(tracker: StepTracker, items: Any,
     if not callable(function):
         raise TypeError("job.each takes the items and then a function, not a "
                         f"{type(function).__name__}")
+    source = items
     if tracker.is_async and isinstance(items, AsyncIterable):
         items = [x async for x in items]
     keys, items = in_order(list(items), options.key)
+    if on_items := tracker.job._request.on_items:
+        on_items(source, len(items))
+    del source  # A file or a cursor may close now.
     has_transaction = options.transaction is not None
     walk = (WalkInTransactions if has_transaction else Walk)(
         tracker, items, function, options)
