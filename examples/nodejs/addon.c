@@ -141,8 +141,29 @@ static napi_value stop(call* c) {
   return nullptr;
 }
 
+static napi_value open_series(call* c) {
+  leasehold_series* series;
+  if (fails(c, leasehold_open_series(&series)))
+    return nullptr;
+  return js_handle(c, series);
+}
+
+static napi_value has_sequel(call* c) {
+  int result;
+  if (fails(c, leasehold_has_sequel(c->handle, &result)))
+    return nullptr;
+  return js_number(c, result);
+}
+
+static napi_value close_series(call* c) {
+  fails(c, leasehold_close_series(c->handle));
+  return nullptr;
+}
+
 static napi_value request(call* c) {
   const char* name = text(c, "name");
+  void* series = nullptr;
+  napi_get_value_external(c->env, argument(c, "series"), &series);
   leasehold_terms terms = {.size = sizeof terms,
                            .wait = whole_number(c, "wait"),
                            .places = (uint32_t)whole_number(c, "places"),
@@ -152,7 +173,9 @@ static napi_value request(call* c) {
                            .afresh = whole_number(c, "afresh"),
                            .no_afresh = whole_number(c, "noAfresh"),
                            .every = text(c, "every"),
-                           .once = whole_number(c, "once")};
+                           .once = whole_number(c, "once"),
+                           .series = series,
+                           .missed = text(c, "missed")};
   leasehold_job* job;
   if (has_thrown(c)
       || fails(c, leasehold_request(c->handle, name, &terms, &job)))
@@ -183,6 +206,7 @@ static napi_value grant(call* c) {
   napi_create_bigint_int64(c->env, got->token, &token);
   put(c, &result, "workId", js_text(c, got->work_id));
   put(c, &result, "token", token);
+  put(c, &result, "date", js_text(c, got->date));
   put(c, &result, "state", state);
   put(c, &result, "prior", prior);
   return result;
@@ -280,15 +304,12 @@ static struct function {
   const char* name;
   napi_value (*body)(call*);
 } functions[] = {
-  {"open", open_client},
-  {"stop", stop},
-  {"close", close_client},
-  {"request", request},
-  {"watch", watch},
-  {"grant", grant},
-  {"stopReason", stop_reason},
-  {"checkpoint", checkpoint},
-  {"release", release},
+  {"open", open_client},      {"stop", stop},
+  {"close", close_client},    {"openSeries", open_series},
+  {"hasSequel", has_sequel},  {"closeSeries", close_series},
+  {"request", request},       {"watch", watch},
+  {"grant", grant},           {"stopReason", stop_reason},
+  {"checkpoint", checkpoint}, {"release", release},
 };
 
 static napi_value dispatch(napi_env env, napi_callback_info info) {

@@ -3,7 +3,7 @@
 // A Job is what the work sees of its lease. The lease is held by the library
 // (leasehold.mjs) or by a pool (pool.mjs). Both supply a `run` with these methods:
 //
-//   grant()                 {workId, token, state, prior}
+//   grant()                 {workId, token, date, state, prior}
 //   watch(notify)           calls `notify` when a stop or a loss may have come
 //   stopReason()            a string if the work should end; throws after a loss
 //   checkpoint(state)       stores a string, also after an outage
@@ -49,8 +49,8 @@ export class Job {
     return result.value;
   }
 
-  constructor(run, { workId, token, state, prior }) {
-    Object.assign(this, { workId, token, prior });
+  constructor(run, { workId, token, date, state, prior }) {
+    Object.assign(this, { workId, token, prior, date: date || undefined });
     this.#run = run;
     this.#state = state;
   }

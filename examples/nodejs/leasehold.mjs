@@ -39,6 +39,35 @@ function runOf(handle) {
   };
 }
 
+/** Makes the runs of one call, for as long as the library says that another follows. */
+async function runSeries(request, work) {
+  const series = addon.openSeries({});
+  const failures = [];
+  let value, hasRun = false;
+  try {
+    do {
+      const run = runOf(addon.request({ ...request, series }));
+      let hasBegun = false;
+      try {
+        value = await Job.perform(run, job => {
+          hasRun = hasBegun = true;
+          return work(job);
+        });
+      } catch (error) {
+        // Another holder may have done the later time meanwhile.
+        if (hasBegun || !hasRun || error.code !== 'not_due') failures.push(error);
+      }
+    } while (addon.hasSequel({ handle: series }));
+  } catch (error) {
+    failures.push(error);
+  } finally {
+    addon.closeSeries({ handle: series });
+  }
+  if (failures.length > 1) throw new AggregateError(failures, `runs of "${request.name}" have failed`);
+  if (failures.length > 0) throw failures[0];
+  return value;
+}
+
 function allow(names, options) {
   const unknown = Object.keys(options).find(name => !names.includes(name));
   if (unknown) {
@@ -51,16 +80,16 @@ export async function open(url, settings = {}) {
   allow(['holder', 'contact', 'schema', 'ttl', 'storeTimeout'], settings);
   const handle = await addon.open({ ...settings, url });
   return {
-    /** Holds the lease `name` until `work(job)` has settled. */
+    /** Holds the lease `name` until `work(job)` has settled. With `every`, earlier times may run first. */
     async hold(name, options, work) {
       if (typeof work !== 'function') {
         throw failure('invalid_argument', 'no callback; call hold(name, {}, async job => ...)');
       }
-      allow(['wait', 'timeout', 'poll', 'places', 'atMostEvery', 'afresh', 'every', 'once'], options);
+      allow(['wait', 'timeout', 'poll', 'places', 'atMostEvery', 'afresh', 'every', 'missed', 'once'],
+        options);
       const flags = { wait: options.wait ? 1 : 0, afresh: options.afresh ? 1 : 0,
         noAfresh: options.afresh === false ? 1 : 0, once: options.once ? 1 : 0 };
-      const job = addon.request({ ...options, ...flags, handle, name });
-      return Job.perform(runOf(job), work);
+      return runSeries({ ...options, ...flags, handle, name }, work);
     },
     /** Asks all jobs to stop, and cancels present and future waits. A second call gives up pending releases. */
     stop: () => addon.stop({ handle }),

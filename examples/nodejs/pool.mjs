@@ -63,6 +63,7 @@ class PoolRun {
     return {
       workId: variable('WORK_ID'),
       token: BigInt(variable('TOKEN')),
+      date: variable('DATE'),
       state: Buffer.from(stored.state_base64 ?? '', 'base64').toString(),
       prior: {
         exit: variable('PRIOR_EXIT'),

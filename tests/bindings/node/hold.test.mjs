@@ -28,6 +28,33 @@ test('every and once succeed one time', async t => {
   }
 });
 
+// contract 620, 623
+test('missed times run first, each with its date, until one fails', async t => {
+  const leases = await client(t);
+  const options = { every: 'CRON_TZ=Asia/Tokyo 0 2 29 2 *', missed: 'all' };
+  const year = parseInt(await leases.hold('probe', options, job => job.date));
+  const [first, ...missed] = [12, 8, 4, 0].map(n => `${year - n}-02-29`);
+  await leasehold('run', 'missed', '--due', `${first}T02:00:00+09:00`, '--', 'true');
+  const dates = [];
+  const work = job => {
+    if (dates.push(job.date) === 2) throw new RangeError();
+    return job.date;
+  };
+  await assert.rejects(leases.hold('missed', options, work), RangeError);
+  assert.equal(await leases.hold('missed', options, work), missed[2]);
+  assert.deepEqual(dates, [missed[0], missed[1], missed[1], missed[2]]);
+});
+
+// contract 620
+test('a night that was cut short is finished first, and no failure is lost', async t => {
+  const leases = await client(t);
+  await leasehold('run', 'cut', '--due', '2020-02-29', '--', 'sh', '-c',
+    'echo 1 | leasehold checkpoint put; kill $PPID; exec sleep 60').catch(() => {});
+  const work = job => { throw job.state ?? 'anew'; };
+  await assert.rejects(leases.hold('cut', { every: 'CRON_TZ=UTC 0 0 29 2 *' }, work),
+    { errors: [1, 'anew'] });
+});
+
 test('an exception abandons, and its message stays out of the history', async t => {
   const leases = await client(t);
   await assert.rejects(leases.hold('throws', {}, async job => {
