@@ -87,16 +87,17 @@ pools:
       # The units of work, as a pattern with one numeric range. Leading zeros
       # are kept.
       # range: shard-{0..15}
-      # A UTF-8 file with one work ID per line, read at startup and on HUP.
-      # Surrounding spaces are ignored, and lines that start with # are
-      # comments. IDs may be quoted as in CSV.
+      # A UTF-8 file with one work ID per line, read at startup, on HUP and at
+      # each due time. Surrounding spaces are ignored, and lines that start
+      # with # are comments. IDs may be quoted as in CSV.
       # file: /etc/leasehold/tenants
       # A command that prints work IDs as in work.file. It runs at startup, on
-      # HUP and after work.every. If it fails, the pool keeps its units. If it
-      # prints nothing twice, 10s apart, all units stop.
+      # HUP, after work.every and at each due time. If it fails, the pool keeps
+      # its units, but starts none for a new due time. If it prints nothing
+      # twice, 10s apart, all units stop.
       # command: [psql, -Atc, select id from tenants]
       # Delay between runs of work.command. By default it runs again only on
-      # HUP.
+      # HUP and at due times.
       # every: 1m
       # Put before each listed name to make its work ID, so that pools can list
       # the same names. LEASEHOLD_WORK_NAME has the plain name.
@@ -114,10 +115,11 @@ pools:
     # such lines. A unit succeeds once for each due time. Replaces rerun.
     # schedule:
     #   cron: "0 2 * * *"
-    # The time zone of schedule.cron. The default is UTC.
+    # The time zone of schedule.cron. It may be left out only if UTC and this
+    # machine's zone give the same times.
     #   timezone: Europe/Berlin
-    # Whether one run makes up for missed due times (once, the default), or the
-    # unit waits for the next (skip).
+    # Whether one run makes up for missed due times (once, the default), the
+    # unit waits for the next (skip), or each gets a run, oldest first (all).
     #   missed: skip
     # Each unit starts up to this long after its due time, always with the same
     # delay.
@@ -125,12 +127,16 @@ pools:
     # How long after its due time a run may still begin or be retried. Off by
     # default.
     #   deadline: 4h
+    # The name of another pool. A unit runs for a due time only once all units
+    # of that pool have succeeded for it, or have retired. Without
+    # schedule.cron, this pool takes the due times of the other.
+    # after: import
     # Whether a unit runs only after `leasehold trigger`. Replaces rerun. It
     # then gets one attempt, unless attempts is set.
     only-triggered: false
     # Whether a run drops the checkpoint of a success or of another due time.
-    # By default, a pool with schedule, rerun or only-triggered refuses such a
-    # run, and any other continues.
+    # The default is true in a pool with due times. Otherwise a pool with rerun
+    # or only-triggered refuses such a run, and any other continues.
     # afresh: true
     # How long after its due time a unit without a success is late. By default,
     # it must begin within a tenth of its interval, at most an hour.
@@ -143,7 +149,8 @@ pools:
     # pool's name.
     #   name: database
     # How long running work may go on before stop.signal, when the pool stops
-    # or drops its unit. Nothing new starts meanwhile.
+    # or drops its unit. Nothing new starts meanwhile. The default is
+    # stop.grace for a scheduled run without a checkpoint, and otherwise 0.
     # stop:
     #   finish: 10m
     run:

@@ -350,18 +350,22 @@ struct pool_options {
   /// its leases are released, then run_pool returns.
   std::stop_token stop{};
 
-  /// May be null. Called on threads of the client.
+  /// Called on threads of the client. May be null. Why a unit's runs are
+  /// refused then goes to standard error.
   event_stream_ptr observer{};
 
   /// Shares, weight and schedule.
   leasehold::fleet::options fleet{};
   failure_policy failures{};
   /// How long a stop lets running work go on before it asks the work to stop.
-  duration finish{0};
+  /// If unset, that is `grace` for a scheduled run without a checkpoint, which
+  /// would begin again, and zero for any other.
+  std::optional<duration> finish{};
   /// What a run does with the checkpoint of a success, or of another due time.
   /// With true it starts without one, and a success clears the state. With
-  /// false it continues. If unset, a pool with a schedule, a `rerun` or
-  /// `only_triggered` refuses such a run, and any other pool continues.
+  /// false it continues. Having due times implies true. Otherwise a pool
+  /// with a `rerun` or `only_triggered` refuses such a run, and any other pool
+  /// continues.
   std::optional<bool> afresh{};
   /// As in run_options.
   duration progress_within{0};

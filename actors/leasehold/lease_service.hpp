@@ -75,7 +75,11 @@ public:
   /// between calls; zero or less means 1 s. If it throws, names an invalid work
   /// ID or takes over a minute, the pool keeps its units, and that is logged
   /// and published as a problem of the member. The pool begins with the first
-  /// good list.
+  /// good list. A pool with due times also calls `list` at each of them, and
+  /// runs nothing for that time until the call has succeeded.
+  ///
+  /// It is an error if the pools of a service run after each other in a cycle,
+  /// or after one that has a `rerun` or `only_triggered`, and no due times.
   pool_actor add_pool(pool_options options, unit_source list = {},
                       duration every = std::chrono::seconds{1});
 

@@ -505,6 +505,9 @@ struct stop_pool {
 struct replace_work_ids {
   std::vector<std::string> work_ids;
   stop_mode how = stop_mode::stop;
+  /// The due time for which fleet::options::read_list has asked, if this list
+  /// is the answer.
+  std::int64_t due_us = 0;
 };
 
 /// The units that a replace_work_ids has removed have ended.

@@ -27,7 +27,7 @@ struct pool_options {
   /// How many leases this pool holds at once; 0 = all it gets.
   std::uint32_t max_held = 0;
 
-  /// May be null.
+  /// May be null. Why a unit's runs are refused then goes to standard error.
   event_stream_ptr observer;
 
   /// Null means the system's random source.
@@ -41,8 +41,9 @@ struct pool_options {
   std::function<failure_policy()> current_failures{};
   /// What a run does with the checkpoint of a success, or of another due time.
   /// With true it starts without one, and a success clears the state. With
-  /// false it continues. If unset, a pool with a schedule, a `rerun` or
-  /// `only_triggered` refuses such a run, and any other pool continues.
+  /// false it continues. Having due times implies true. Otherwise a pool
+  /// with a `rerun` or `only_triggered` refuses such a run, and any other pool
+  /// continues.
   std::optional<bool> afresh{};
   /// The pool may start without units, and runs until it is stopped.
   bool outlives_units = false;

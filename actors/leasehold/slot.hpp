@@ -32,7 +32,9 @@ struct slot_timing {
   /// cut to what is left of the window.
   duration grace = std::chrono::seconds{10};
   /// How long a stop lets running work go on before it asks the work to stop.
-  duration finish{0};
+  /// If unset, that is `grace` for a scheduled run without a checkpoint, which
+  /// would begin again, and zero for any other.
+  std::optional<duration> finish{};
 };
 
 } // namespace leasehold

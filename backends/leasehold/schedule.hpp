@@ -32,14 +32,14 @@ bool from_integer(std::uint8_t raw, missed_mode& x);
 ///
 /// The five fields are minute, hour, day of the month, month and day of the
 /// week. Each is a list of `*`, values or ranges, optionally with a `/step`.
-/// Months and weekdays may be names (`jan`, `monday`). If neither day field
-/// begins with `*`, a day need only match one. `@hourly`, `@daily`,
-/// `@midnight`,
+/// Months and weekdays may be names (`jan`, `monday`). One of the two day
+/// fields must be `*`. `@hourly`, `@daily`, `@midnight`,
 /// `@weekly`, `@monthly`, `@yearly` and `@annually` are short forms.
 ///
 /// In the day fields, `?` is `*`, `L` is the last day of the month, `mon#1` its
 /// first Monday and `friL` its last Friday. A leading `CRON_TZ=ZONE` or
-/// `TZ=ZONE` replaces the argument `zone`.
+/// `TZ=ZONE` replaces the argument `zone`. Without any zone the times are in
+/// UTC, and a pool refuses them if this machine's zone would give other times.
 ///
 /// When clocks change, a fixed hour that does not exist is due once, at the end
 /// of the gap. One that comes twice is due the first time, or both times if the
@@ -50,15 +50,17 @@ bool from_integer(std::uint8_t raw, missed_mode& x);
 class schedule {
 public:
   /// As `parse`, but throws std::runtime_error.
-  explicit schedule(std::string_view cron, std::string_view zone = "UTC");
+  explicit schedule(std::string_view cron, std::string_view zone = {});
 
   /// Returns the schedule, or a message that says what is wrong and how to
   /// correct it.
-  static std::variant<schedule, std::string>
-  parse(std::string_view cron, std::string_view zone = "UTC");
+  static std::variant<schedule, std::string> parse(std::string_view cron,
+                                                   std::string_view zone = {});
 
   /// Parses the format of `text()`; the input need not be trusted. Returns
-  /// nothing if it is invalid, or if this machine lacks the time zone.
+  /// nothing if it is invalid, or if this machine lacks the time zone. A text
+  /// may restrict both day fields. If neither begins with `*`, a day need only
+  /// match one.
   static std::optional<schedule> from_text(std::string_view text);
 
   /// The fields as written and then the zone, with single spaces:
@@ -75,8 +77,14 @@ public:
   /// schedules that differ only in spelling.
   std::int64_t id() const noexcept;
 
+  /// Empty unless some expression has no zone, and UTC and this machine's zone
+  /// give it different times within a year from `now_us`.
+  std::string zone_problem(std::int64_t now_us) const;
+
 private:
   struct rules;
+
+  schedule(std::string_view cron, std::string_view zone, bool is_stored);
 
   std::shared_ptr<const rules> rules_;
 };

@@ -30,6 +30,8 @@ void state_trail::note_checkpoint(
   const std::optional<std::string>& state) noexcept {
   checkpoint_ = trail_digest(state);
   ends_with_offer_ = false;
+  if (state && !state->empty())
+    has_state_ = true;
 }
 
 void state_trail::note_offer(std::string_view state) {
@@ -41,6 +43,8 @@ void state_trail::note_offer(std::string_view state) {
     offers_->pop_front();
   offers_->push_back(digest);
   ends_with_offer_ = true;
+  if (!state.empty())
+    has_state_ = true;
 }
 
 bool state_trail::lacks_last_offer(

@@ -28,6 +28,11 @@ public:
     return ends_with_offer_;
   }
 
+  /// Whether any checkpoint or offer has had a state.
+  bool has_state() const noexcept {
+    return has_state_;
+  }
+
   /// Whether the store shows that the last offer was not committed. `found` is
   /// the state that the grant has found, and `stored` the one that the store
   /// has now.
@@ -39,6 +44,7 @@ private:
   /// The digest of the LEASE's last checkpoint; 0 if there was none.
   std::atomic<std::size_t> checkpoint_{0};
   std::atomic<bool> ends_with_offer_{false};
+  std::atomic<bool> has_state_{false};
   /// The digests of the latest offers. Null until the first, since most leases
   /// have none.
   std::unique_ptr<std::deque<std::size_t>> offers_;

@@ -18,7 +18,8 @@ data:
         share: move
         # During a drain, one pod runs all units.
         max-held: 6
-        # Raise terminationGracePeriodSeconds along with these three times.
+        # Raise terminationGracePeriodSeconds along with these three times. With
+        # a schedule, set finish to the time that a run needs.
         stop: {finish: 0s, grace: 20s}
         cleanup: 15s
         # 64 MiB for each process. Without this, one command could reach the

@@ -30,9 +30,9 @@ leasehold_add_test(actors
 leasehold_add_test(fleet
   SOURCES fleet_overview_test.cpp fleet_rules_test.cpp fleet_shares_test.cpp
           fleet_time_test.cpp fleet_wishes_test.cpp fleet_failures_test.cpp
-          fleet_afresh_test.cpp ledger_test.cpp nights_test.cpp
+          fleet_after_test.cpp fleet_afresh_test.cpp ledger_test.cpp nights_test.cpp
           fleet_blame_test.cpp fleet_operator_test.cpp
-          fleet_repairs_test.cpp
+          fleet_repairs_test.cpp lateness_test.cpp night_repairs_test.cpp
           snapshot_reader_test.cpp semaphore_test.cpp service_test.cpp
           turns_test.cpp overtime_test.cpp shared_lock_test.cpp
           short_outage_test.cpp stop_order_test.cpp removal_test.cpp

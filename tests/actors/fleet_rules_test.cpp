@@ -37,7 +37,7 @@ BOOST_AUTO_TEST_CASE(cron_fields_mean_what_they_mean_to_cron) {
              == "01-01T01:05 01-01T01:20 01-01T01:50");
   BOOST_TEST(after_new_year("0 0 * FEB sat-sun")
              == "02-06T00:00 02-07T00:00 02-13T00:00");
-  BOOST_TEST(after_new_year("0 0 13 * 5")
+  BOOST_TEST(after_new_year("0 0 13 * *; 0 0 * * 5")
              == "01-08T00:00 01-13T00:00 01-15T00:00");
   BOOST_TEST(after_new_year("0 0 29 2 *")
              == "02-29T00:00 02-29T00:00 02-29T00:00");
@@ -45,6 +45,28 @@ BOOST_AUTO_TEST_CASE(cron_fields_mean_what_they_mean_to_cron) {
              == fleet::schedule{" 0 0  * * 7"}.id());
   BOOST_TEST(fleet::schedule{"@daily"}.id()
              != fleet::schedule("@daily", "Asia/Tokyo").id());
+}
+
+// contract 598
+BOOST_AUTO_TEST_CASE(only_a_stored_expression_may_restrict_both_day_fields) {
+  auto refusal = [](const char* cron) {
+    auto got = fleet::schedule::parse(cron);
+    auto* why = std::get_if<std::string>(&got);
+    return why != nullptr ? *why : "";
+  };
+  for (auto* cron : {"0 0 13 * 5", "0 0 */2 * 5", "0 0 1 * */2",
+                     "0 0 L * MON#1", "0 0 1-31 * mon", "@daily; 0 0 1 * 1"})
+    BOOST_TEST(refusal(cron).contains("TUE#1"), cron);
+  BOOST_TEST(refusal("TZ=UTC 0 6 13 * 5")
+               .contains("\"TZ=UTC 0 6 13 * *; TZ=UTC 0 6 * * 5\""));
+  for (auto* cron : {"0 0 ? * 5", "0 0 */1 * 5", "0 0 */2 * *"})
+    BOOST_TEST(refusal(cron) == "", cron);
+  auto stored = [](const char* text) {
+    return times(fleet::schedule::from_text(text).value(), 2027y / 1 / 1, 3);
+  };
+  BOOST_TEST(stored("0 0 13 * 5 UTC") == "01-08T00:00 01-13T00:00 01-15T00:00");
+  BOOST_TEST(stored("0 0 */2 * 5 UTC")
+             == "01-15T00:00 01-29T00:00 02-05T00:00");
 }
 
 BOOST_AUTO_TEST_CASE(the_forms_of_other_schedulers_are_understood) {

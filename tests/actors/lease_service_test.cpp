@@ -260,7 +260,10 @@ BOOST_AUTO_TEST_CASE(a_list_that_hangs_is_a_problem_until_it_returns) {
                                 1h, 10ms}};
   std::jthread thread{[&](const std::stop_token& stop) {
     list.follow(
-      stop, [this](const auto&) { seen.add("list"); },
+      stop,
+      [this](const auto&, std::int64_t due_us) {
+        seen.add(due_us == 7 ? "answer" : "list");
+      },
       [this] { seen.add("problem"); });
   }};
   BOOST_TEST(seen.await("problem"));
@@ -269,6 +272,21 @@ BOOST_AUTO_TEST_CASE(a_list_that_hangs_is_a_problem_until_it_returns) {
   gate.release();
   BOOST_TEST(seen.await("list"));
   BOOST_TEST(list.problems().empty());
+  // contract 595
+  list.read_for(7);
+  gate.release();
+  BOOST_TEST(seen.await("answer"));
+}
+
+// contract 594
+BOOST_AUTO_TEST_CASE(pools_that_run_after_each_other_give_1) {
+  auto options = pool_of(patient());
+  options.fleet.name = "one";
+  options.fleet.after = "two";
+  BOOST_TEST(static_cast<bool>(service.add_pool(options)));
+  std::swap(options.fleet.name, options.fleet.after);
+  BOOST_TEST(!service.add_pool(options));
+  BOOST_TEST(service.run() == 1);
 }
 
 // contract 475

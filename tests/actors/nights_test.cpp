@@ -147,7 +147,7 @@ BOOST_AUTO_TEST_CASE(a_pool_with_times_reports_a_unit_that_it_refuses) {
   join_all("a");
   tell("w", succeeded("all"));
   BOOST_TEST(await_start() == 100);
-  BOOST_TEST(problems().find("afresh: true") != std::string::npos);
+  BOOST_TEST(problems().find(".afresh = true") != std::string::npos);
   BOOST_TEST(report_of("w").standing.failures == 0u);
   discard = true;
   attempt(0, failed("no", "1"));

@@ -51,6 +51,7 @@ pools:
   - name: regions
     work: {list: [eu, us]}
     schedule: {cron: "0 2 * * *", timezone: Europe/Berlin, missed: skip, jitter: 5m}
+    after: shards
     backoff: {first: 10s, max: 10m}
     attempts: 4
     timeout: 2h

@@ -7,6 +7,7 @@
 #include "leasehold/backend/open.hpp"
 #include "leasehold/backend_actor.hpp"
 #include "leasehold/caf_extensions/inbox.hpp"
+#include "leasehold/fleet/completion.hpp"
 #include "leasehold/fleet/control.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/roster.hpp"
@@ -412,6 +413,33 @@ BOOST_AUTO_TEST_CASE(a_group_joins_no_pool_of_another_whatever_it_claims) {
     // Operators see the pool under its own name.
     BOOST_TEST(fleet::read_view(root).value().members.back().pool == pool);
   }
+}
+
+BOOST_AUTO_TEST_CASE(each_group_has_its_own_record_of_a_pool) {
+  auto write = [](backend::store& on, const char* holder, const char* text) {
+    auto id = fleet::pool_work_id("p");
+    auto got = run(on, operation::acquire(id, holder, 1h));
+    auto tok = internal::token_access::make(id, holder, got.number, 0);
+    BOOST_TEST(run(on, operation::checkpoint(
+                         tok, 1h, encode(fleet::pool_record{"p", text})))
+                 .ok());
+    BOOST_TEST(run(on, operation::release(tok, exit_mode::finished)).ok());
+  };
+  auto read = [](backend::store& on) {
+    return fleet::find_pool_record(on.list(fleet::view_query()), "p")
+      .value_or(fleet::pool_record{})
+      .schedule;
+  };
+  auto server = serve(group);
+  auto client = open(server->address());
+  write(root, "b-1", "direct");
+  BOOST_TEST(read(*client) == "");
+  // A pool with the group's work is visible, and so is its record.
+  join(root, {.pool = "p", .holder_id = "b-1"}, {"a/1"});
+  BOOST_TEST(read(*client) == "direct");
+  write(*client, "a-1", "own");
+  BOOST_TEST(read(*client) == "own");
+  BOOST_TEST(read(root) == "direct");
 }
 
 BOOST_AUTO_TEST_CASE(a_roster_that_is_cut_short_does_not_show_the_group) {

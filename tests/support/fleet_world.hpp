@@ -55,6 +55,7 @@ struct fleet_world : pool_world {
 
   fleet_world() {
     next.fleet.observer = heard;
+    next.timing.finish = duration::zero();
     on_stop = [](puppet* me) { me->end(succeeded("so far")); };
   }
 

@@ -8,6 +8,7 @@
 #include "leasehold/protocol/run_end.hpp"
 #include "leasehold/protocol/run_series.hpp"
 #include "leasehold/runner/runner.hpp"
+#include "leasehold/slot/finishing.hpp"
 #include "leasehold/waiting/waiters.hpp"
 #include "leasehold/work.hpp"
 #include "leasehold/worker/stuck_work.hpp"
@@ -32,9 +33,14 @@ struct pool_function {
     std::shared_lock guard{calls};
     if (is_closed)
       return actors::unused_result(job.found.exit);
+    const actors::finish_rule rule{finish, job.control->spec.get(), job.found};
+    std::atomic<bool> may_go_on{finish > duration::zero()};
+    const std::stop_callback on_stop{
+      stop, [&, tok = job.tok] { may_go_on = rule.lets_go_on(tok); }};
     work_context context{job};
     auto result = fn(context);
-    job.note_stop(stop);
+    if (!may_go_on)
+      job.note_stop(stop);
     return result;
   }
 
@@ -47,6 +53,7 @@ struct pool_function {
 
   work_function fn;
   std::stop_token stop;
+  std::optional<duration> finish;
   std::shared_mutex calls;
   std::atomic<bool> is_closed{false};
 };
@@ -235,8 +242,8 @@ result<pool_outcome> client::run_pool(std::vector<std::string> work_ids,
   real.work_ids = std::move(work_ids);
   auto shared = std::make_shared<pool_function>();
   shared->fn = std::move(work);
-  if (options.finish <= duration::zero())
-    shared->stop = options.stop;
+  shared->stop = options.stop;
+  shared->finish = options.finish;
   if (shared->fn)
     real.work = actors::awaited_by_owner(
       actors::run_function(std::bind_front(&pool_function::call, shared)));
@@ -254,7 +261,10 @@ result<pool_outcome> client::run_pool(std::vector<std::string> work_ids,
   if (options.stop.stop_requested())
     return pool_outcome{};
   caf_scope scope;
-  auto pool = *spawn_pool(owner->system(), std::move(real));
+  auto spawned_pool = spawn_pool(owner->system(), std::move(real));
+  if (!spawned_pool)
+    return to_failure(spawned_pool.error());
+  auto pool = *spawned_pool;
   scope_exit end_pool{[&] {
     caf::anon_send_exit(pool, caf::exit_reason::kill);
     shared->close();

@@ -233,7 +233,8 @@ void entity_host::start_pool() {
   shards.fleet.share = fleet::share_mode::move;
   shards.fleet.weight = options.weight;
   shards.fleet.poll = shard_poll;
-  pool_ = spawn_fixed_pool(system(), std::move(shards), {}, true);
+  pool_ = spawn_fixed_pool(system(), std::move(shards), {},
+                           {.takes_retired = true});
   auto on_end = [this](const caf::error& why) {
     exit_reason_ = why;
     is_ending_ = true;

@@ -45,6 +45,8 @@ struct timetable {
   duration rerun{0};
   duration backoff = std::chrono::seconds{1};
   std::string after{};
+  /// `options::read_list` is not called, since the list cannot change now.
+  bool has_fixed_list = false;
 };
 
 struct options {
@@ -104,8 +106,13 @@ struct options {
   std::function<timetable()> current_timetable{};
   /// The name of another pool. This pool's units run for a due time only when
   /// that pool has succeeded for it. Without a `schedule`, this pool takes the
-  /// due times of the other.
+  /// due times of the other. If that has none, all its units must have retired.
   std::string after{};
+  /// Asks for the pool's list of units at a due time. No unit runs for that
+  /// time until the pool has got a replace_work_ids with this `due_us`, and the
+  /// units that are new then run too. Called at each poll until then, and must
+  /// not block. May be null. A lease_service sets it for a pool with a `list`.
+  std::function<void(std::int64_t due_us)> read_list{};
 };
 
 } // namespace leasehold::fleet

@@ -45,6 +45,10 @@ void each_key(member& x, F&& f) {
   f("list", x.list);
   f("removals", x.removals);
   f("offers", x.has_offers);
+  f("after", x.after);
+  f("waiting", x.waiting);
+  f("listed", x.listed_us);
+  f("completion", x.completion);
   f("roster", x.roster);
 }
 

@@ -92,7 +92,8 @@ struct handover_request {
   /// Zero = no time limit.
   duration drain = std::chrono::hours{1};
   /// First wait up to this long for the runs to end by themselves. Meanwhile
-  /// `from` starts nothing.
+  /// `from` starts nothing. With zero, the call waits without a limit for those
+  /// scheduled runs of `from` that have no checkpoint, and moves the others.
   duration finish{0};
 };
 
@@ -198,7 +199,8 @@ struct trigger_report {
 
 /// Clears the failures of a unit that is not running, which ends a backoff or a
 /// quarantine. It also forgets future due times that were recorded as done
-/// while the store's clock was ahead.
+/// while a clock was ahead, rebuilds a damaged list of due times from the
+/// history, and ends the warning of a discarded checkpoint.
 struct reset_request {
   std::string work_id{};
   /// Who asks, and why. At most 512 bytes each.
@@ -235,7 +237,7 @@ struct reset_report {
 
 /// Stops the current run of a unit or its retries. The scheduled time that they
 /// were for is dropped, and no failure is counted. The unit must have a
-/// schedule, or run only when triggered.
+/// schedule, be run with `every`, or run only when triggered.
 struct cancel_request {
   std::string work_id{};
   /// Who asks, and why. At most 512 bytes each.

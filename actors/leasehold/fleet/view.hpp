@@ -102,6 +102,17 @@ struct member {
   std::vector<member_problem> problems{};
   /// Some unit keeps failing on this member, and waits for another to take it.
   bool has_offers = false;
+  /// The pool that its own runs after; empty if there is none.
+  std::string after{};
+  /// What its due units wait for, as in `waits for pool "import" to complete
+  /// 2027-03-01T01:00:00Z`; empty if none does.
+  std::string waiting{};
+  /// If it reads its list for each due time: the list is good for the times up
+  /// to this one. Otherwise 0.
+  std::int64_t listed_us = 0;
+  /// The due times for which it has found all its units done, in a compact
+  /// encoding.
+  std::string completion{};
 
   friend bool operator==(const member&, const member&) = default;
 };

@@ -10,6 +10,7 @@
 #include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/fleet_actor/session.hpp"
 #include "leasehold/support/enum_names.hpp"
+#include "leasehold/unit/past.hpp"
 
 #include <algorithm>
 #include <map>
@@ -41,19 +42,25 @@ public:
   handover_report run() {
     select();
     let_finish();
-    if (!wish_.units.empty()) {
-      auto why = failure_in([this] { direct(); });
-      // Delete the stored request unconditionally. withdraw_after would not
-      // recognise it, since `wish_` has changed since it was written. If the
-      // deletion fails, the request soon expires.
-      failure_in([this] { steps_.withdraw(wish_); });
-      if (why)
-        throw blocking::failure{*why};
-    }
+    move_units();
+    await_spared_runs();
     return {{std::from_range, std::views::values(results_)}};
   }
 
 private:
+  void move_units() {
+    if (wish_.units.empty())
+      return;
+    auto why = failure_in([this] { direct(); });
+    // Delete the stored request unconditionally. withdraw_after would not
+    // recognise it, since `wish_` has changed since it was written. If the
+    // deletion fails, the request soon expires.
+    failure_in([this] { steps_.withdraw(wish_); });
+    wish_.since_us = 0;
+    if (why)
+      throw blocking::failure{*why};
+  }
+
   void find(std::vector<std::string> ids, const row_finder::on_row& found) {
     steps_.each_row(std::move(ids), {.with_details = true}, found);
   }
@@ -115,6 +122,65 @@ private:
       reject(
         "holder " + internal::printable(from)
         + " holds no lease and runs no pool on this store; check its name");
+    auto has_schedule = std::ranges::any_of(all.members, [&](const member& x) {
+      return x.holder_id == from && x.schedule_id != 0;
+    });
+    if (has_schedule && request_.finish == 0s)
+      spare_scheduled_runs();
+  }
+
+  /// A scheduled run without a checkpoint would begin again elsewhere.
+  void spare_scheduled_runs() {
+    steps_.each_row(
+      open_units(), {.with_details = true, .with_history = true},
+      [this](const std::string& id, const backend::row* x) {
+        if (x != nullptr && !x->state_bytes
+            && internal::past_of(*x, internal::to_time(steps_.now_us()))
+                 .standing.due.owed)
+          spared_.insert(wish_.units.extract(id));
+      });
+  }
+
+  /// Notes the result of the run `open` if the record `x` shows its end.
+  bool has_ended(const std::string& id, const transfer& open,
+                 const backend::row* x) {
+    if (x != nullptr && x->number == open.number
+        && is_held(*x, steps_.now_us()))
+      return false;
+    // A lease that an operator has broken has a new token but no new holder,
+    // and counts as lapsed too.
+    auto has_lapsed
+      = x != nullptr
+        && ((x->exit == exit_mode::none && !is_held(*x, steps_.now_us()))
+            || (x->number != open.number
+                && x->previous_exit == exit_mode::expired));
+    results_[id]
+      = {id, has_lapsed ? handover_result::lapsed : handover_result::ended,
+         open.from};
+    return true;
+  }
+
+  /// Waits until each spared run has ended, or has a checkpoint and can move.
+  /// The drain lasts for as long, and for its whole time from then on.
+  void await_spared_runs() {
+    auto renew_drain = [this] {
+      if (drain_.until_us != 0 && steps_.is_still_in_force(drain_))
+        steps_.write(drain_, request_.drain, drain_warning_);
+    };
+    while (!spared_.empty()) {
+      steps_.rest(spared_.size());
+      find({std::from_range, std::views::keys(spared_)},
+           [this](const std::string& id, const backend::row* x) {
+             if (has_ended(id, spared_.at(id), x))
+               spared_.erase(id);
+             else if (x != nullptr && x->state_bytes)
+               wish_.units.insert(spared_.extract(id));
+           });
+      move_units();
+      if (spared_.empty()
+          || duration{drain_.until_us - steps_.now_us()} < request_.drain / 2)
+        renew_drain();
+    }
   }
 
   std::vector<std::string> open_units() const {
@@ -128,21 +194,8 @@ private:
            !wish_.units.empty() && steps_.now_us() < end;) {
         steps_.rest(wish_.units.size());
         find(open_units(), [this](auto& id, const backend::row* x) {
-          auto& open = wish_.units.at(id);
-          if (x != nullptr && x->number == open.number
-              && is_held(*x, steps_.now_us()))
-            return;
-          // A lease that an operator has broken has a new token but no new
-          // holder, and counts as lapsed too.
-          auto has_lapsed
-            = x != nullptr
-              && ((x->exit == exit_mode::none && !is_held(*x, steps_.now_us()))
-                  || (x->number != open.number
-                      && x->previous_exit == exit_mode::expired));
-          results_[id] = {
-            id, has_lapsed ? handover_result::lapsed : handover_result::ended,
-            open.from};
-          wish_.units.erase(id);
+          if (has_ended(id, wish_.units.at(id), x))
+            wish_.units.erase(id);
         });
       }
     });
@@ -228,6 +281,8 @@ private:
   /// The handover request for the store. It names the units that have no result
   /// yet.
   wish wish_;
+  /// The runs that a drain does not stop.
+  decltype(wish::units) spared_;
   wish drain_;
   bool changed_ = false;
   std::string drain_warning_;

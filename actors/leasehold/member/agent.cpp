@@ -81,7 +81,10 @@ agent::agent(port& io, dispatcher& permits, member_settings how)
        how_.random}),
     planner_(io, permits, how_, self_, view_poller_, track_,
              [this] { return removals_.list(); }),
-    removals_(io, permits, planner_, how_, self_) {
+    removals_(io, permits, planner_, how_, self_),
+    prerequisites_(io, planner_, how_),
+    completion_(io, permits, planner_, how_),
+    given_(timetable_of(how_.pool, how_.rerun, how_.backoff)) {
   self_.pool = how_.pool.name;
   self_.holder_id = how_.holder_id;
   self_.contact = how_.contact;
@@ -102,6 +105,7 @@ void agent::start() {
   permits_.limit = 0;
   self_.stopping = planner_.is_stopping = false;
   self_.max_held = how_.max_held;
+  prerequisites_.start();
   view_poller_.refresh();
 }
 
@@ -130,7 +134,12 @@ bool agent::finish(bool is_hurried, bool has_unreleased) {
     planner_.is_stopping = true;
     membership_.leave();
     removals_.finish();
+    left_at_ = io_.now();
+    if (!is_store_away && !is_hurried && !refused_)
+      completion_.prepare_end();
   }
+  if (!membership_.is_busy())
+    completion_.finish(self_.id);
   running_ = false;
   view_poller_.stop();
   auto mark_limit = std::min(how_.ttl / 2, internal::longest_release_wait);
@@ -138,7 +147,10 @@ bool agent::finish(bool is_hurried, bool has_unreleased) {
   auto until = is_marking && !is_hurried
                  ? std::max(leave_until_, stopped_at_ + mark_limit)
                  : leave_until_;
-  if (!(membership_.is_busy() || is_marking) || io_.now() >= until)
+  if (completion_.is_busy() && !is_hurried)
+    until = std::max(until, left_at_ + mark_limit);
+  if (!(membership_.is_busy() || is_marking || completion_.is_busy())
+      || io_.now() >= until)
     return true;
   io_.wake_at(until);
   return false;
@@ -169,6 +181,8 @@ std::vector<orders::any> agent::take_orders() {
     warn("each process keeps its own count of failures and due times",
          ec::store_failed,
          "the store keeps no history of runs; leave history= at 2 or more");
+  if (found.awaits_list && running_ && !self_.stopping)
+    prerequisites_.ask_for_list();
   for (auto index : found.allowed)
     review(permits_.units[index]);
   for (auto& x : found.checked)
@@ -377,12 +391,17 @@ void agent::on_read(const view_poller::news& what) {
       membership_.update(self_, what.got, what.tidies);
     }
   } else if (what.is_poll) {
-    follow_timetable();
+    follow_timetable(what.got);
+    if (planner_.awaits_view)
+      prerequisites_.on_first_poll(what.got);
+    prerequisites_.ask_for_list();
+    begin_planning();
     gather();
     replan();
     give_surplus();
     removals_.on_poll(what.got);
     describe_work();
+    completion_.on_poll(what.got, self_, removals_.is_list_in_doubt);
     membership_.update(self_, what.got, what.tidies);
   } else if (polled_us_ && what.former != nullptr) {
     replan();
@@ -394,6 +413,7 @@ void agent::on_read(const view_poller::news& what) {
 }
 
 void agent::on_refusal(const snapshot& read) {
+  begin_planning();
   auto& got = read.records;
   if (got.also == ec::schema_missing) {
     // The slots try their leases, and report what is missing.
@@ -590,7 +610,9 @@ void agent::set_limit(std::optional<std::uint32_t> limit) {
 }
 
 void agent::give_surplus() {
-  if (plan_.surplus == 0 || refused_
+  // A scheduled run ends by itself, and without a checkpoint it would begin
+  // again.
+  if (plan_.surplus == 0 || refused_ || how_.pool.schedule
       || io_.now() - epoch_began_ < settle_polls * how_.pool.poll)
     return;
   std::vector<unit*> movable;
@@ -614,10 +636,23 @@ void agent::give_surplus() {
 
 // -- following the timetable, handovers and triggers --------------------------
 
-void agent::follow_timetable() {
-  if (!how_.pool.current_timetable)
+void agent::follow_timetable(const snapshot& got) {
+  if (how_.pool.current_timetable) {
+    auto fresh = how_.pool.current_timetable();
+    auto is_known = fresh.after == given_.after && fresh.schedule
+                    && given_.schedule
+                    && fresh.schedule->text() == given_.schedule->text();
+    timetable_problem_ = is_known ? "" : timetable_problem(fresh, self_.pool);
+    if (timetable_problem_.empty())
+      given_ = std::move(fresh);
+    else
+      warn("the pool keeps its timetable", ec::config_invalid,
+           timetable_problem_);
+  } else if (given_.after.empty()) {
     return;
-  auto times = how_.pool.current_timetable();
+  }
+  auto times = given_;
+  prerequisites_.on_poll(got, times);
   times.rerun = internal::rerun_in_force(times.rerun);
   if (!apply_timetable(times, how_.pool, how_.rerun, how_.backoff))
     return;
@@ -627,6 +662,12 @@ void agent::follow_timetable() {
   for (auto& x : permits_.units)
     if (x.id != nullptr && !x.state.has_ended())
       plan_anew(x);
+}
+
+void agent::begin_planning() {
+  if (std::exchange(planner_.awaits_view, false))
+    for (auto& x : permits_.units)
+      review(x);
 }
 
 void agent::plan_anew(unit& x) {

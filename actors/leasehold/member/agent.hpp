@@ -2,8 +2,10 @@
 #pragma once
 
 #include "leasehold/fleet/view_poller.hpp"
+#include "leasehold/member/completion_keeper.hpp"
 #include "leasehold/member/free_unit_scan.hpp"
 #include "leasehold/member/membership.hpp"
+#include "leasehold/member/prerequisites.hpp"
 #include "leasehold/member/removals.hpp"
 #include "leasehold/member/which_member.hpp"
 
@@ -58,6 +60,16 @@ public:
   /// A unit was added to the running pool.
   void on_added(const std::string& work_id) {
     removals_.recheck(work_id);
+  }
+
+  /// See prerequisites::listing_time.
+  moment listing_time() const {
+    return prerequisites_.listing_time();
+  }
+
+  /// The pool has applied the list that it has asked for.
+  void on_list(internal::store_time due) {
+    prerequisites_.on_list(due);
   }
 
   /// A unit has left the pool. This is not called for a retired unit, whose
@@ -146,8 +158,12 @@ private:
   void follow_handovers();
 
   /// Fetches the current schedule and timing from options::current_timetable,
-  /// and plans all units anew if they have changed.
-  void follow_timetable();
+  /// or the schedule of the followed pool, and plans all units anew if they
+  /// have changed.
+  void follow_timetable(const snapshot& got);
+
+  /// Lets the planner begin, if it has waited for the first poll.
+  void begin_planning();
 
   /// Has the record of a unit read again before its next attempt.
   void plan_anew(unit& x);
@@ -172,6 +188,14 @@ private:
   member self_;
   planner planner_;
   removals removals_;
+  prerequisites prerequisites_;
+  completion_keeper completion_;
+  /// The timetable as the pool's owner has given it, and why a later one is not
+  /// in force.
+  timetable given_;
+  std::string timetable_problem_;
+  /// The wait for a prerequisite has been reported as a problem.
+  bool is_held_back_ = false;
   std::vector<orders::any> orders_;
   share_plan plan_;
   /// The `member::digest` of the units that `self_.roster` was encoded from.
@@ -184,6 +208,7 @@ private:
   moment handovers_at_ = not_planned;
   moment leave_until_ = not_planned;
   moment stopped_at_ = long_ago;
+  moment left_at_ = long_ago;
   bool running_ = false;
   bool gathering_ = false;
   /// The store refuses to write the member record, so other members do not see

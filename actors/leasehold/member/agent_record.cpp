@@ -36,6 +36,16 @@ void agent::describe_problems() {
                    "failures and due times by itself; leave "
                    "history= at 2 or more",
                    self_.pool});
+  if (!timetable_problem_.empty())
+    all.push_back(
+      {"it keeps its former timetable: " + timetable_problem_, self_.pool});
+  auto wait = prerequisites_.describe(view_poller_.seen(), self_);
+  if (!std::exchange(is_held_back_, wait.has_value()) && wait)
+    how_.pool.observer->on_event(
+      {.kind = event_kind::fleet_warning,
+       .result = {.code = ec::not_due, .detail = wait->text}});
+  if (wait)
+    all.push_back(std::move(*wait));
   removals_.is_list_in_doubt = false;
   if (how_.pool.current_problems)
     for (auto& x : how_.pool.current_problems()) {
@@ -52,7 +62,6 @@ void agent::describe_work() {
   self_.removals = removals_.count();
   self_.late_after = how_.pool.late_after;
   self_.only_triggered = how_.pool.only_triggered;
-  describe_problems();
   if (auto& times = how_.pool.schedule; !times) {
     self_.rerun = self_.only_triggered ? 0s : how_.rerun;
   } else if (all.now_us >= self_.next_us || all.now_us < self_.due_us) {
@@ -61,6 +70,7 @@ void agent::describe_work() {
     self_.schedule = times->text();
     self_.schedule_id = times->id();
   }
+  describe_problems();
   auto conflict = schedule_conflict(all, self_);
   if (!std::exchange(has_conflict_, !conflict.empty()) && has_conflict_)
     how_.pool.observer->on_event(

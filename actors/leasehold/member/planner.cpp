@@ -38,12 +38,14 @@ planner::planner(port& io, dispatcher& permits, const member_settings& how,
 
 bool planner::tracks_all_units() const {
   return how_.pool.schedule || how_.pool.only_triggered
-         || track_.takes_work_last();
+         || !how_.pool.after.empty() || track_.takes_work_last();
 }
 
 // -- calls from the agent -----------------------------------------------------
 
 bool planner::allows(const unit& x) {
+  if (awaits_view)
+    return false;
   if (!tracks_all_units() && !tracked_.contains(*x.id))
     return true;
   auto stage = tracked_[*x.id].state.stage;
@@ -124,7 +126,11 @@ bool planner::on_sleep(const unit& x, const internal::slot_sleeps& what) {
 }
 
 void planner::on_blocked(const unit& x) {
-  if (tracked_.contains(*x.id))
+  // A run that has just ended may have completed the pool's due time.
+  auto has_run_ended = how_.pool.schedule
+                       && x.state.phase == unit_phase::resting
+                       && is_at(*x.id, plan_stage::unknown);
+  if (tracked_.contains(*x.id) && !has_run_ended)
     step(*x.id, plan_event::block);
   else
     allows(x);
@@ -143,6 +149,27 @@ void planner::invalidate(const unit& x) {
 void planner::forget(const unit& x) {
   step(*x.id, plan_event::rest);
   tracked_.erase(*x.id);
+  held_.erase(*x.id);
+  ++decisions_;
+}
+
+void planner::reconsider_held_units() {
+  for (const auto& [id, x] : held_)
+    if (is_at(id, plan_stage::waiting))
+      queue_read(id);
+}
+
+void planner::watch(const std::string& id) {
+  if (!is_at(id, plan_stage::waiting))
+    return;
+  if (watched_.empty())
+    watch_at_ = std::max(watch_at_, io_.now() + how_.pool.poll);
+  watched_.insert(id);
+}
+
+const internal::attainment* planner::attainment_of(const unit& x) const {
+  auto pos = tracked_.find(*x.id);
+  return pos != tracked_.end() ? &pos->second.attained : nullptr;
 }
 
 // -- time ---------------------------------------------------------------------
@@ -248,6 +275,8 @@ void planner::add_pool_facts(const unit& x, const tracked_unit& known,
   auto on_store_clock
     = [&](moment when) { return facts.now - (io_.now() - when); };
   facts.known_since = on_store_clock(x.added);
+  if (first_list_for && x.added <= first_list_at)
+    facts.known_since = std::min(facts.known_since, *first_list_for);
   facts.reachable_since = on_store_clock(std::max(x.added, outage_at_));
   facts.has_other_member = track_.has_other_member(*x.id);
   facts.has_sounder_peer
@@ -258,6 +287,16 @@ void planner::add_pool_facts(const unit& x, const tracked_unit& known,
          });
   if (track_.takes_work_last())
     facts.own_failure = on_store_clock(track_.failed_at());
+  facts.followed = followed ? &*followed : nullptr;
+  facts.listed_until = listed_until;
+  if (const auto& times = how_.pool.schedule;
+      times && (known.held_for || !how_.pool.after.empty())) {
+    auto due = internal::latest_due(*times,
+                                    facts.now - facts.past.standing.due.offset);
+    auto must_wait
+      = !how_.pool.after.empty() && !(followed && followed->allows(due));
+    facts.is_queued = must_wait || known.held_for == due;
+  }
   if (how_.max_held == 0)
     return;
   if (auto& last = facts.past.last;
@@ -267,7 +306,7 @@ void planner::add_pool_facts(const unit& x, const tracked_unit& known,
       batch_.reset();
     batch_ = internal::later_of(batch_, last->due);
   }
-  facts.is_queued = known.state.is_queued;
+  facts.is_queued = facts.is_queued || known.state.is_queued;
   facts.batch = known.paused < batch_ ? batch_ : std::nullopt;
 }
 
@@ -304,10 +343,8 @@ void planner::wait(const std::string& id, std::optional<store_time> until,
                    bool is_watched) {
   step(id, plan_event::wait);
   read_again_at(id, until);
-  if (is_watched && watched_.empty())
-    watch_at_ = std::max(watch_at_, io_.now() + how_.pool.poll);
   if (is_watched)
-    watched_.insert(id);
+    watch(id);
 }
 
 void planner::queue_read(const std::string& id) {
@@ -326,12 +363,29 @@ void planner::queue_read(const std::string& id) {
   read_next();
 }
 
+void planner::note_hold(const std::string& id,
+                        const internal::unit_facts& facts,
+                        const internal::next_run& plan) {
+  if (plan.awaits == internal::prerequisite::none) {
+    held_.erase(id);
+    return;
+  }
+  auto& x = held_.try_emplace(id, held_unit{.since = facts.now}).first->second;
+  x.awaits = plan.awaits;
+  x.due = tracked_[id].held_for = internal::time_if_set(plan.note.due_us);
+  if (const auto& stored = facts.past.standing.due; x.due)
+    x.since = std::min(*x.due, stored.owed.value_or(*x.due)) + stored.offset;
+  found_.awaits_list |= x.awaits == internal::prerequisite::list;
+}
+
 void planner::take(unit& x, const backend::row* record) {
   using action = internal::next_run::action;
   auto& id = *x.id;
   auto facts = facts_of(x, record, nullptr);
   auto plan = internal::plan_run(rules(), facts);
   auto& known = tracked_[id];
+  known.attained = internal::attainment_of(how_.pool, facts, plan);
+  ++decisions_;
   // An attempt on a retired unit only ends its slot, so it need not wait for
   // its scheduled time or a trigger.
   if (how_.skips_retired && record != nullptr
@@ -343,6 +397,7 @@ void planner::take(unit& x, const backend::row* record) {
             .is_watched = true,
             .is_quarantined = left > internal::max_duration / 2};
   known.offered = plan.offered;
+  note_hold(id, facts, plan);
   auto is_taken
     = record != nullptr && is_held(*record, internal::to_us(facts.now));
   if (plan.act == action::wait) {

@@ -10,8 +10,9 @@
 #include "leasehold/protocol/call_repeats.hpp"
 #include "leasehold/random.hpp"
 #include "leasehold/slot/dispatcher.hpp"
-#include "leasehold/unit/next_run.hpp"
+#include "leasehold/unit/attainment.hpp"
 
+#include <atomic>
 #include <map>
 #include <set>
 
@@ -35,14 +36,25 @@ struct member_settings {
   std::function<failure_policy()> failures;
   event_stream_ptr observer;
   bool skips_retired = false;
+  /// Tells the slots that the pool has the due times of the one that it runs
+  /// after. May be null.
+  std::shared_ptr<std::atomic<bool>> borrows_schedule = {};
+};
+
+/// A due unit that waits for another pool, or for its own pool's list.
+struct held_unit {
+  internal::prerequisite awaits = internal::prerequisite::none;
+  std::optional<internal::store_time> due = {};
+  /// When the unit should have begun.
+  internal::store_time since = {};
 };
 
 /// Holds back the units of a pool that are not due, are backing off or are
 /// quarantined. It reads a unit's record to learn when to try the lease. It
 /// reads the record again under the lease, where no other member can interfere.
 /// A unit whose last run succeeded costs no read, unless the pool has a
-/// schedule, runs only on triggers, or takes work last because it keeps
-/// failing.
+/// schedule, runs after another or only on triggers, or takes work last because
+/// it keeps failing.
 class planner {
 public:
   /// What the planner has found out since the agent last called
@@ -53,6 +65,7 @@ public:
     /// The results of `check`.
     std::vector<orders::answer> checked;
     bool misses_history = false;
+    bool awaits_list = false;
   };
 
   /// `list` returns the ID of the pool's list of units: see member::list.
@@ -97,6 +110,9 @@ public:
   /// Takes the store's time from an answer of the store.
   void note_time(internal::store_time now);
 
+  /// An estimate of the store's time.
+  internal::store_time store_now() const;
+
   void note_outage(moment when) {
     outage_at_ = std::max(outage_at_, when);
   }
@@ -119,6 +135,35 @@ public:
   /// whether it was granted.
   internal::patience patience_in_doubt() const {
     return {std::min(how_.ttl, internal::longest_release_wait), true};
+  }
+
+  /// See unit_facts. Call `reconsider_held_units` after a change.
+  std::optional<followed_pool> followed;
+  std::optional<internal::store_time> listed_until;
+
+  /// No unit is planned yet, since those facts need the first poll.
+  bool awaits_view = false;
+
+  /// The units that the pool has had by `first_list_at` count as listed for
+  /// this due time.
+  std::optional<internal::store_time> first_list_for;
+  moment first_list_at = long_ago;
+
+  const std::map<std::string, held_unit>& held_units() const {
+    return held_;
+  }
+
+  void reconsider_held_units();
+
+  /// Has the record of a waiting unit read once more, with the next poll.
+  void watch(const std::string& id);
+
+  /// As of the last read of the unit's record; null before the first.
+  const internal::attainment* attainment_of(const unit& x) const;
+
+  /// Grows whenever an attainment may have changed.
+  std::uint64_t decisions() const {
+    return decisions_;
   }
 
   /// See member::has_offers.
@@ -171,6 +216,9 @@ private:
     std::optional<std::int64_t> failed = {};
     /// See next_run::offered.
     std::optional<store_time> offered = {};
+    /// The last due time for which the unit has waited for a prerequisite.
+    std::optional<store_time> held_for = {};
+    internal::attainment attained = {};
   };
 
   /// Receives a unit's row. The row is null if there is no record, or if the
@@ -178,8 +226,6 @@ private:
   using on_row
     = std::function<void(const backend::row*, const backend::listing&)>;
   using read_queue = std::multimap<std::string, on_row>;
-
-  store_time store_now() const;
 
   /// `grant` is null unless we hold the lease.
   internal::unit_facts facts_of(unit& x, const backend::row* record,
@@ -204,6 +250,8 @@ private:
             bool is_watched);
   void queue_read(const std::string& id);
   void take(unit& x, const backend::row* record);
+  void note_hold(const std::string& id, const internal::unit_facts& facts,
+                 const internal::next_run& plan);
 
   void read_next();
   void read_page(const std::shared_ptr<read_queue>& batch,
@@ -239,6 +287,8 @@ private:
   std::vector<std::function<void()>> repeats_;
   moment repeat_at_ = not_planned;
   std::map<std::string, tracked_unit> tracked_;
+  std::map<std::string, held_unit> held_;
+  std::uint64_t decisions_ = 0;
   /// The waiting units, ordered by `until`; and the units whose records are
   /// polled while they wait.
   std::set<std::pair<store_time, std::string>> alarms_;

@@ -40,6 +40,17 @@ fleet_screen::fleet_screen(const access_rules& rules) : rules_(rules) {
 }
 
 internal::fallible<> fleet_screen::admit(backend::operation& op) const {
+  if (fleet::is_pool_record(op.work_id)) {
+    if (op.work_id.size() != fleet::pool_work_id({}).size()
+        || (op.state && op.state->size() > max_member_bytes))
+      return internal::fail_with(
+        ec::store_failed,
+        internal::printable(op.work_id)
+          + " is no record of a pool; leave these records to pools",
+        not_allowed);
+    op.work_id += '@' + group_;
+    return {};
+  }
   if (op.kind != backend::op_kind::checkpoint || !op.state
       || !fleet::is_fleet_record(op.work_id))
     return {};
@@ -136,12 +147,15 @@ fleet_screen::source_for(const backend::list_query& wanted) {
 
 std::vector<backend::row>
 fleet_screen::show(backend::listing source, const backend::list_query& wanted) {
-  if (!needs_only_wishes(wanted))
+  if (!needs_only_wishes(wanted)) {
     screen_members(source);
+    screen_pools(source);
+  }
   std::vector<backend::row> result;
   for (auto& x : source.rows) {
     if (x.work_id <= wanted.after || !internal::selects(wanted, x.work_id)
-        || !(fleet::is_member_record(x.work_id) || screen_wish(x)))
+        || !(fleet::is_member_record(x.work_id)
+             || fleet::is_pool_record(x.work_id) || screen_wish(x)))
       continue;
     // Hide the record's previous holder and history, because records are
     // reused, also by clients with other work prefixes.
@@ -193,6 +207,29 @@ void fleet_screen::screen_members(backend::listing& source) {
       record.state.reset(); // A client may reuse or delete the record.
     else
       record = {};
+  }
+  std::erase_if(source.rows, [](auto& x) { return x.work_id.empty(); });
+}
+
+void fleet_screen::screen_pools(backend::listing& source) const {
+  std::set<std::string> direct;
+  for (const auto& [group, pool, digest] : families_)
+    if (group.empty())
+      direct.insert(fleet::pool_work_id(pool));
+  auto suffix = '@' + group_;
+  backend::row* last = nullptr;
+  for (auto& x : source.rows) {
+    if (!fleet::is_pool_record(x.work_id))
+      continue;
+    auto is_own = x.work_id.ends_with(suffix);
+    if (is_own)
+      x.work_id.resize(x.work_id.size() - suffix.size());
+    if (!is_own && !direct.contains(x.work_id))
+      x = {};
+    else if (last == nullptr || last->work_id != x.work_id)
+      last = &x;
+    else if (auto own = std::exchange(x, {}); own.updated_us > last->updated_us)
+      *last = std::move(own);
   }
   std::erase_if(source.rows, [](auto& x) { return x.work_id.empty(); });
 }

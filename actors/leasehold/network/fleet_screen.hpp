@@ -23,7 +23,8 @@ public:
   explicit fleet_screen(const access_rules& rules);
 
   /// Checks a client's checkpoint of a member or a wish, and adds the group's
-  /// name to a member's state. Other operations pass unchecked.
+  /// name to a member's state, and to the work ID of a pool's record. Other
+  /// operations pass unchecked.
   internal::fallible<> admit(backend::operation& op) const;
 
   /// Removes the holder IDs, the previous state and, after a refusal, the token
@@ -60,6 +61,11 @@ private:
   /// families from `source`. If such a record has this node's holder prefix, it
   /// stays with its state cleared, so that a client can reuse or delete it.
   void screen_members(backend::listing& source);
+
+  /// Leaves one record in `source` for each pool that the clients may see,
+  /// under the work ID by which they know it. If the pool also has members that
+  /// use the store directly, that is the newer of its two records.
+  void screen_pools(backend::listing& source) const;
 
   /// Returns whether the operator's request in `record` concerns the work or
   /// the holders of this node's clients. Removes the units that they may not

@@ -83,8 +83,10 @@ bool access_rules::owns_holder(std::string_view holder_id) const {
 }
 
 internal::fallible<> access_rules::check(const backend::operation& op) const {
-  if (is_restricted() && fleet::is_fleet_record(op.work_id)
-      && !fleet::is_member_record(op.work_id)) {
+  // A node that hides work keeps these records apart: see fleet_screen.
+  auto is_of_pool
+    = fleet::is_member_record(op.work_id) || fleet::is_pool_record(op.work_id);
+  if (is_restricted() && fleet::is_fleet_record(op.work_id) && !is_of_pool) {
     // Allow an operator's trigger or handover for work that the client may see.
     // Its holder ID names that work: see fleet::writer_of. The fleet_screen
     // checks the content of the record.
@@ -98,7 +100,7 @@ internal::fallible<> access_rules::check(const backend::operation& op) const {
       "database, or a node without prefixes",
       not_allowed);
   }
-  if (!may_see(op.work_id) && !fleet::is_member_record(op.work_id)) {
+  if (!may_see(op.work_id) && !is_of_pool) {
     std::string known;
     for (auto& prefix : rights_.work_prefixes)
       known.append(known.empty() ? "" : " or ")
@@ -109,8 +111,8 @@ internal::fallible<> access_rules::check(const backend::operation& op) const {
                                  + "; use a work ID that starts with " + known,
                                not_allowed);
   }
-  auto is_operator = hides_work() && !fleet::is_member_record(op.work_id)
-                     && internal::operator_in(op.holder_id);
+  auto is_operator
+    = hides_work() && !is_of_pool && internal::operator_in(op.holder_id);
   if (!op.holder_id.starts_with(rights_.holder_prefix) && !is_operator)
     return internal::fail_with(ec::store_failed,
                                "this node does not serve holder "

@@ -33,22 +33,31 @@ struct pool_report {
 /// Called in the POOL when its stage changes, and after each list.
 using pool_watcher = std::function<void(const pool_report&)>;
 
+/// What only leasehold's own callers say about a pool.
+struct pool_origin {
+  /// See held_as::run.
+  bool takes_retired = false;
+  /// The options come from a YAML file.
+  bool is_from_file = false;
+  /// See slot_options::stated_grace.
+  std::optional<duration> stated_grace = {};
+};
+
 /// Checks `options`, fills in their defaults, and applies the lease_config of
 /// `sys`, if it has one.
 caf::error prepare_pool(const caf::actor_system& sys, pool_options& options);
 
 /// Spawns a POOL with exactly these options: a lease_config does not override
 /// them. Without `options.current_failures`, the pool counts no failures.
-/// See held_as::run for `takes_retired`.
 /// @pre `check(options)` finds nothing.
 pool_actor spawn_fixed_pool(caf::actor_system& sys, pool_options options,
-                            pool_watcher watcher = {},
-                            bool takes_retired = false);
+                            pool_watcher watcher = {}, pool_origin origin = {});
 
 /// As spawn_pool, for a caller that follows the pool without a request.
 spawned<pool_actor> spawn_watched_pool(caf::actor_system& sys,
                                        pool_options options,
-                                       pool_watcher watcher);
+                                       pool_watcher watcher,
+                                       pool_origin origin = {});
 
 /// An error for the first work ID that is no valid identifier.
 caf::error check_each_work_id(const std::vector<std::string>& work_ids);

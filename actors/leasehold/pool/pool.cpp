@@ -4,6 +4,7 @@
 #include "leasehold/outbox/pending_releases.hpp"
 #include "leasehold/pool/pool_class.hpp"
 #include "leasehold/slot/semaphore_place.hpp"
+#include "leasehold/support/log_line.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -16,17 +17,14 @@ caf::error gone_error() {
   return fail(ec::cancelled, "the lease actor of the pool ended");
 }
 
-} // namespace
-
-namespace {
-
-run_request request_of(const pool_options& options, bool takes_retired) {
+run_request request_of(const pool_options& options, pool_origin origin) {
   return {.owner = run_owner::service,
+          .is_from_file = origin.is_from_file,
           .pool = pool_times{options.fleet.schedule.has_value(),
                              options.fleet.only_triggered, options.timing.rerun,
                              options.timing.backoff},
           .afresh = options.afresh,
-          .takes_retired = takes_retired,
+          .takes_retired = origin.takes_retired,
           .progress_within = options.progress_within,
           .late_after = options.fleet.late_after};
 }
@@ -34,7 +32,7 @@ run_request request_of(const pool_options& options, bool takes_retired) {
 } // namespace
 
 pool::pool(caf::actor_config& cfg, pool_options options, pool_watcher watcher,
-           bool takes_retired)
+           pool_origin origin)
   : pool_impl::base(cfg),
     permits_(options.max_held,
              [this](const fleet::unit& x) {
@@ -43,7 +41,7 @@ pool::pool(caf::actor_config& cfg, pool_options options, pool_watcher watcher,
                send_exit(slots_[x.index].actor, fail(ec::work_threw));
              }),
     watches_(this), outlives_units_(options.outlives_units),
-    watcher_(std::move(watcher)) {
+    has_observer_(options.observer != nullptr), watcher_(std::move(watcher)) {
   slot_options each{std::move(options.lease),
                     std::move(options.work),
                     options.timing,
@@ -51,10 +49,13 @@ pool::pool(caf::actor_config& cfg, pool_options options, pool_watcher watcher,
                     std::move(options.random),
                     true,
                     options.fleet.name,
-                    request_of(options, takes_retired),
+                    request_of(options, origin),
                     options.fleet.places != 0,
                     options.current_failures};
   each.current_timetable = options.fleet.current_timetable;
+  each.stated_grace = origin.stated_grace;
+  if (each.current_timetable || !options.fleet.after.empty())
+    each.borrows_schedule = std::make_shared<std::atomic<bool>>(false);
   shared_ = with_defaults(std::move(each));
   auto* facts = fleet::facts_of(shared_->lease);
   if (auto& x = options.fleet; x.places != 0 && facts != nullptr)
@@ -76,7 +77,8 @@ pool::pool(caf::actor_config& cfg, pool_options options, pool_watcher watcher,
                      options.max_held, facts->ttl, shared_->timing.idle,
                      shared_->timing.rerun, shared_->random,
                      shared_->timing.backoff, shared_->failures,
-                     shared_->observer, shared_->first_spec->skips_retired()});
+                     shared_->observer, shared_->first_spec->skips_retired(),
+                     shared_->borrows_schedule});
   if (agent_)
     io_->after_answer = [this] { proceed(); };
   slots_.reserve(options.work_ids.size());
@@ -269,6 +271,8 @@ void pool::follow(std::uint32_t index, unit_events::follow report,
   permits_.step(permits_.units[index], report);
   if (report.phase == unit_phase::dead && tally != run_tally::failed_again)
     slots_[index].has_died_here = true;
+  if (report.phase == unit_phase::running)
+    slots_[index].is_refusal_logged = false;
   if (agent_) {
     agent_->on_tally(permits_.units[index], tally);
     agent_->review(permits_.units[index]);
@@ -282,6 +286,10 @@ void pool::follow(std::uint32_t index, unit_events::follow report,
 }
 
 void pool::on_sleep(const slot_sleeps& x) {
+  // An observer has heard of a refusal from the SLOT.
+  if (!x.refusal.empty() && !has_observer_
+      && !std::exchange(slots_[x.index].is_refusal_logged, true))
+    log_line("a unit does not start: " + x.refusal);
   follow(x.index, {unit_phase::resting}, x.tally);
   if (stopping_ || permits_.units[x.index].state.stop)
     return;
@@ -501,9 +509,9 @@ void pool::tell_watcher(pool_stage stage) {
 }
 
 pool_actor spawn_fixed_pool(caf::actor_system& sys, pool_options options,
-                            pool_watcher watcher, bool takes_retired) {
+                            pool_watcher watcher, pool_origin origin) {
   return pool_actor{
-    sys.spawn<pool>(std::move(options), std::move(watcher), takes_retired)};
+    sys.spawn<pool>(std::move(options), std::move(watcher), origin)};
 }
 
 } // namespace leasehold::internal

@@ -33,7 +33,7 @@ using pool_impl = pool_actor::extend_with<
 class pool : public pool_impl::base {
 public:
   pool(caf::actor_config& cfg, pool_options options, pool_watcher watcher,
-       bool takes_retired);
+       pool_origin origin);
 
   const char* name() const override;
 
@@ -64,6 +64,10 @@ private:
     bool was_retired = false;
     /// This pool was the first in which the unit has failed for good.
     bool has_died_here = false;
+    /// The log has the reason for which the unit's runs are refused.
+    bool is_refusal_logged = false;
+    /// See agent::listing_time. Absent once the unit has got a SLOT.
+    std::optional<fleet::moment> listed_at;
     /// The place of the semaphore that the unit's current attempt or run uses.
     std::shared_ptr<semaphore_place> place;
   };
@@ -167,6 +171,10 @@ private:
   void on_scan(const std::vector<std::string>& work_ids,
                const std::unordered_map<std::string, token>& retired);
 
+  /// Tells the agent of the list that it has asked for, once all its units have
+  /// their SLOTs.
+  void confirm_list();
+
   void start_agent();
   void start_slot(std::uint32_t index);
   void on_slot_down(std::uint32_t index);
@@ -178,6 +186,8 @@ private:
   /// The work IDs for the next `scan`.
   std::vector<std::string> unread_;
   bool is_scanning_ = false;
+  /// The due time of a list that the agent has not been told of.
+  std::optional<store_time> listed_for_;
   bool subscribed_ = false;
   /// The request for a place of the semaphore. Its ticket is 0 unless the
   /// request is in flight, or has failed and waits for its retry.
@@ -196,6 +206,7 @@ private:
   /// The number of units that have a SLOT or wait for `scan`.
   std::uint32_t alive_ = 0;
   bool outlives_units_;
+  bool has_observer_;
   bool running_ = false;
   bool has_run_ = false;
   /// True from a stop until the next run_pool.

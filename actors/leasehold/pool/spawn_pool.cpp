@@ -35,17 +35,28 @@ caf::error check(const fleet::options& x, const lease_actor& lease) {
   if (x.only_triggered && x.schedule)
     return bad(ec::pool_config_invalid,
                "fleet.only_triggered rules out a schedule; remove one of them");
-  if (x.deadline > duration::zero() && (!x.schedule || x.deadline <= x.jitter))
+  if (x.only_triggered && !x.after.empty())
+    return bad(
+      ec::pool_config_invalid,
+      "fleet.only_triggered rules out fleet.after; remove one of them");
+  if (auto checked = internal::check_identifier("fleet.after", x.after);
+      !checked && !x.after.empty())
+    return bad(ec::pool_config_invalid, checked.error().detail);
+  if (auto why = timetable_problem(timetable_of(x, {}, {}), x.name);
+      !why.empty())
+    return bad(ec::pool_config_invalid, why);
+  auto has_times = x.schedule || !x.after.empty();
+  if (x.deadline > duration::zero() && (!has_times || x.deadline <= x.jitter))
     return bad(
       ec::pool_config_invalid,
       "a deadline of " + internal::format_duration(x.deadline)
         + " needs a schedule with a shorter jitter; set one, or remove it");
-  if ((x.schedule || x.only_triggered || x.places != 0 || x.weight != 0
+  if ((has_times || x.only_triggered || x.places != 0 || x.weight != 0
        || x.share != fleet::share_mode::greedy)
       && (!x.enabled || fleet::facts_of(lease) == nullptr))
     return bad(ec::pool_config_invalid,
-               "shares, schedules, triggers and places need a fleet; leave "
-               "fleet.enabled on and use an actor from spawn_lease");
+               "shares, schedules, after, triggers and places need a fleet; "
+               "leave fleet.enabled on and use an actor from spawn_lease");
   return {};
 }
 
@@ -115,10 +126,8 @@ caf::error internal::prepare_pool(const caf::actor_system& sys,
     times.backoff = backoff.value_or(times.backoff);
     return within_limits(std::move(times));
   };
-  apply_timetable(
-    in_force({x.schedule, x.missed, x.jitter, x.deadline, x.late_after,
-              x.only_triggered, timing.rerun, timing.backoff}),
-    x, timing.rerun, timing.backoff);
+  apply_timetable(in_force(timetable_of(x, timing.rerun, timing.backoff)), x,
+                  timing.rerun, timing.backoff);
   if (x.current_timetable)
     x.current_timetable
       = [in_force, given = x.current_timetable] { return in_force(given()); };
@@ -140,10 +149,11 @@ caf::error internal::prepare_pool(const caf::actor_system& sys,
 
 spawned<pool_actor> internal::spawn_watched_pool(caf::actor_system& sys,
                                                  pool_options options,
-                                                 pool_watcher watcher) {
+                                                 pool_watcher watcher,
+                                                 pool_origin origin) {
   if (auto err = prepare_pool(sys, options))
     return err;
-  return spawn_fixed_pool(sys, std::move(options), std::move(watcher));
+  return spawn_fixed_pool(sys, std::move(options), std::move(watcher), origin);
 }
 
 spawned<pool_actor> spawn_pool(caf::actor_system& sys, pool_options options) {

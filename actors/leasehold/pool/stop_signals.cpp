@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/pool/stop_signals.hpp"
 
+#include "leasehold/slot/finishing.hpp"
 #include "leasehold/support/immovable.hpp"
 
 #include <linux/futex.h>
@@ -106,13 +107,16 @@ std::function<bool()> stop_in_steps(caf::actor_system& sys,
   };
 }
 
-worker_factory stopped_by(std::stop_token stop, worker_factory work) {
+worker_factory stopped_by(std::stop_token stop, worker_factory work,
+                          std::optional<duration> finish) {
   if (!work)
     return nullptr;
-  return [stop = std::move(stop),
+  return [stop = std::move(stop), finish,
           work = std::move(work)](caf::actor_system& sys, assignment job) {
-    auto pass_on = [control = job.control] {
-      control->request_stop(release_reason::stop);
+    const finish_rule rule{finish, job.control->spec.get(), job.found};
+    auto pass_on = [control = job.control, tok = job.tok, rule] {
+      if (!rule.lets_go_on(tok))
+        control->request_stop(release_reason::stop);
     };
     job.hold->attach_functor(
       [until_then = std::make_shared<std::stop_callback<decltype(pass_on)>>(

@@ -31,7 +31,9 @@ std::function<bool()> stop_in_steps(caf::actor_system& sys,
 
 /// Wraps `work`, so that `stop` triggers the stop token of each run directly.
 /// The slots may get no turn to do that, since workers that wait for their
-/// tokens may occupy all threads of the scheduler.
-worker_factory stopped_by(std::stop_token stop, worker_factory work);
+/// tokens may occupy all threads of the scheduler. The runs that a stop lets go
+/// on are spared: `finish` is as in slot_timing.
+worker_factory stopped_by(std::stop_token stop, worker_factory work,
+                          std::optional<duration> finish = {});
 
 } // namespace leasehold::internal

@@ -49,6 +49,9 @@ caf::result<replaced_work_ids> pool::replace(const replace_work_ids& request) {
              else
                promise.deliver(reply);
            });
+  if (request.due_us != 0)
+    listed_for_ = to_time(request.due_us);
+  confirm_list();
   return promise;
 }
 
@@ -92,6 +95,8 @@ void pool::put(const std::string& work_id) {
     begin_run();
     is_resumed_ = true;
   }
+  if (running_ && agent_ && !agent_->has_finished())
+    slots_[index].listed_at = agent_->listing_time();
   if (running_ && !stopping_)
     enlist(index);
   if (running_ && agent_)
@@ -178,6 +183,14 @@ void pool::on_scan(const std::vector<std::string>& work_ids,
       {.kind = event_kind::slot_retired, .tok = retired.at(work_id)});
   }
   end_enlisting();
+  confirm_list();
+}
+
+void pool::confirm_list() {
+  if (!agent_ || is_scanning_)
+    return;
+  if (auto due = std::exchange(listed_for_, std::nullopt))
+    agent_->on_list(*due);
 }
 
 /// Starts the agent, which coordinates this pool with other processes. That
@@ -198,7 +211,7 @@ void pool::start_slot(std::uint32_t index) {
                [this, index](const caf::error&) { on_slot_down(index); });
   permits_.open(unit);
   if (agent_)
-    unit.added = io_->now();
+    unit.added = std::exchange(x.listed_at, std::nullopt).value_or(io_->now());
   request_permit(unit);
 }
 

@@ -2,8 +2,10 @@
 #include "leasehold/lease_service.hpp"
 
 #include "leasehold/log_events.hpp"
+#include "leasehold/member/timetable.hpp"
 #include "leasehold/pool/fixed_pool.hpp"
 #include "leasehold/pool/stop_signals.hpp"
+#include "leasehold/schedule/pool_order.hpp"
 #include "leasehold/service/list_follower.hpp"
 #include "leasehold/support/log_line.hpp"
 #include "leasehold/waiting/waiters.hpp"
@@ -59,6 +61,11 @@ follower_ptr follow_with(pool_options& options, lease_service::unit_source list,
           all.append_range(own->problems());
         return all;
       };
+  options.fleet.read_list
+    = [weak = std::weak_ptr{result}](std::int64_t due_us) {
+        if (auto own = weak.lock())
+          own->read_for(due_us);
+      };
   return result;
 }
 
@@ -85,9 +92,14 @@ public:
       return {};
     if (!options.fleet.observer)
       options.fleet.observer = options_.observer;
-    // A pool that lets its runs finish must not have them stopped directly.
-    if (options.timing.finish <= duration::zero())
-      options.work = internal::stopped_by(stop_.get_token(), options.work);
+    if (auto why = add_to_order(options)) {
+      give_up(why);
+      return {};
+    }
+    options.work = internal::stopped_by(stop_.get_token(), options.work,
+                                        options.timing.finish);
+    if (!options.timing.finish)
+      limit_finish(options);
     auto follower
       = list ? follow_with(options, std::move(list), every) : nullptr;
     auto member_lease = options.fleet.enabled ? options.lease : lease_actor{};
@@ -243,6 +255,39 @@ private:
     return !stop_.stop_requested();
   }
 
+  /// The runs that a stop lets go on by default get it directly in the end, as
+  /// their slots may have no turn.
+  void limit_finish(pool_options& options) {
+    const auto& x = options.fleet;
+    if (!x.schedule && x.after.empty() && !x.current_timetable)
+      return;
+    options.work = internal::stopped_by(late_stop_.get_token(), options.work,
+                                        duration::zero());
+    std::lock_guard guard{mtx_};
+    longest_finish_ = std::max<std::optional<duration>>(
+      longest_finish_, std::min(options.timing.grace, internal::max_duration));
+  }
+
+  /// Refuses a pool with which some pool of the service would wait for ever.
+  caf::error add_to_order(const pool_options& options) {
+    const auto& x = options.fleet;
+    auto times = x.current_timetable
+                   ? x.current_timetable()
+                   : timetable_of(x, options.timing.rerun, {});
+    std::lock_guard guard{mtx_};
+    // Any work may retire, but a pool with these options is meant to go on.
+    order_.push_back(
+      {x.name, times.after, times.schedule.has_value(),
+       !times.only_triggered && times.rerun <= duration::zero()});
+    for (const auto& each : order_)
+      if (auto why = internal::order_problem(
+            order_, each,
+            "give it a schedule, or remove its rerun and only_triggered");
+          !why.empty())
+        return fail(ec::pool_config_invalid, why, ec::config_invalid);
+    return {};
+  }
+
   template <class Handle>
   bool is_good(const spawned<Handle>& got) {
     if (!got)
@@ -307,11 +352,13 @@ private:
     pool_actor stand_in;
     list->follow(
       stop_.get_token(),
-      [&](std::vector<std::string> work_ids) {
+      [&](std::vector<std::string> work_ids, std::int64_t due_us) {
         std::lock_guard guard{mtx_};
         if (stop_.stop_requested())
           return;
-        post_anon(work_list_of(pool), replace_work_ids{std::move(work_ids)});
+        post_anon(
+          work_list_of(pool),
+          replace_work_ids{.work_ids = std::move(work_ids), .due_us = due_us});
         if (std::exchange(is_first, false))
           post_anon(pool, run_pool{});
         if (auto done = std::exchange(stand_in, nullptr))
@@ -367,6 +414,17 @@ private:
     std::lock_guard guard{mtx_};
     if (how == stop_mode::now && !parts_.empty())
       is_hurried_ = true;
+    changed_.notify_all();
+    if (auto limit = longest_finish_;
+        limit && !parts_.empty() && !finish_timer_.joinable())
+      finish_timer_
+        = std::jthread{[this, time = *limit](const std::stop_token& end) {
+            std::unique_lock waits{mtx_};
+            changed_.wait_for(waits, end, time,
+                              [this] { return is_hurried_.load(); });
+            waits.unlock();
+            late_stop_.request_stop();
+          }};
     for (auto& x : parts_) {
       if (!x->is_region)
         caf::anon_send_exit(x->actor, caf::exit_reason::user_shutdown);
@@ -395,6 +453,7 @@ private:
       self->send_exit(lease_, internal::lease_exit(is_hurried_, is_stuck_));
     threads_.clear();
     std::lock_guard guard{mtx_};
+    finish_timer_.request_stop();
     for (auto& x : std::exchange(parts_, {})) {
       has_failed_ = has_failed_ || x->has_failed_here
                     || (x->has_failed && has_ended_itself_);
@@ -410,6 +469,7 @@ private:
   std::once_flag ends_;
   lease_actor lease_;
   std::stop_source stop_;
+  std::stop_source late_stop_;
   std::atomic<bool> has_failed_{false};
   std::atomic<bool> is_hurried_{false};
   internal::stuck_flag is_stuck_ = std::make_shared<std::atomic<bool>>(false);
@@ -418,6 +478,7 @@ private:
   std::condition_variable_any changed_;
   std::vector<std::shared_ptr<part>> parts_;
   std::vector<std::jthread> threads_;
+  std::vector<internal::ordered_pool> order_;
   /// Set if the store was down when it was opened.
   std::optional<internal::lease_plan> unprepared_;
   bool is_started_ = false;
@@ -425,6 +486,9 @@ private:
   bool has_begun_ = false;
   /// All parts had ended before anybody asked for a stop.
   bool has_ended_itself_ = false;
+  /// See `limit_finish`.
+  std::optional<duration> longest_finish_;
+  std::jthread finish_timer_;
 };
 
 lease_service::lease_service(caf::actor_system& sys,

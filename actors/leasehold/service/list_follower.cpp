@@ -4,6 +4,7 @@
 #include "leasehold/pool/fixed_pool.hpp"
 #include "leasehold/support/log_line.hpp"
 
+#include <algorithm>
 #include <thread>
 #include <utility>
 
@@ -13,6 +14,9 @@ namespace {
 
 // A stop that waits this long for a call says so.
 constexpr duration silent_list_wait = std::chrono::seconds{1};
+
+// The longest pause after a failure while due units wait for the list.
+constexpr duration due_list_retry = std::chrono::seconds{10};
 
 thread_local bool is_list_thread = false;
 
@@ -39,17 +43,17 @@ list_follower::list_follower(settings how)
   // nop
 }
 
-void list_follower::follow(
-  const std::stop_token& stop,
-  const std::function<void(std::vector<std::string>)>& on_list,
-  const std::function<void()>& on_problem) {
+void list_follower::follow(const std::stop_token& stop, const receiver& on_list,
+                           const std::function<void()>& on_problem) {
   is_list_thread = true;
   std::jthread watcher{[&] { watch(stop, on_problem); }};
   std::vector<std::string> sent;
+  std::int64_t answered_us = 0;
   std::unique_lock guard{mtx_};
   while (!stop.stop_requested()) {
     ++edges_;
     changed_.notify_all();
+    auto due_us = wanted_us_;
     guard.unlock();
     auto got = read_units(how_.list);
     guard.lock();
@@ -57,8 +61,9 @@ void list_follower::follow(
     changed_.notify_all();
     if (got) {
       note({}, {});
-      if (!std::exchange(has_list_, true) || sent != *got)
-        on_list(sent = std::move(*got));
+      auto is_asked = std::exchange(answered_us, due_us) != due_us;
+      if (!std::exchange(has_list_, true) || is_asked || sent != *got)
+        on_list(sent = std::move(*got), is_asked ? due_us : 0);
     } else if (note("the function that lists its units has failed; its log "
                     "says why",
                     " has no new list, and asks again: "
@@ -66,8 +71,16 @@ void list_follower::follow(
                && !has_list_) {
       on_problem();
     }
-    changed_.wait_for(guard, stop, how_.every, [] { return false; });
+    auto pause = answered_us == due_us ? how_.every
+                                       : std::min(how_.every, due_list_retry);
+    changed_.wait_for(guard, stop, pause, [&] { return wanted_us_ != due_us; });
   }
+}
+
+void list_follower::read_for(std::int64_t due_us) {
+  std::lock_guard guard{mtx_};
+  wanted_us_ = due_us;
+  changed_.notify_all();
 }
 
 void list_follower::watch(const std::stop_token& stop,

@@ -23,14 +23,21 @@ public:
     duration patience = std::chrono::minutes{1};
   };
 
+  /// Gets the arguments of a replace_work_ids.
+  using receiver
+    = std::function<void(std::vector<std::string>, std::int64_t due_us)>;
+
   explicit list_follower(settings how);
 
   /// Returns after `stop`, once no call runs any more. `on_list` gets each new
   /// list. `on_problem` is called, also on another thread, for each new problem
   /// before the first list. The two never run at once.
-  void follow(const std::stop_token& stop,
-              const std::function<void(std::vector<std::string>)>& on_list,
+  void follow(const std::stop_token& stop, const receiver& on_list,
               const std::function<void()>& on_problem);
+
+  /// For fleet::options::read_list. A call that begins after this one answers,
+  /// even if the list is the same.
+  void read_for(std::int64_t due_us);
 
   /// For fleet::options::current_problems.
   std::vector<fleet::member_problem> problems() const;
@@ -55,6 +62,7 @@ private:
   /// Odd while a call runs.
   std::uint64_t edges_ = 0;
   bool has_list_ = false;
+  std::int64_t wanted_us_ = 0;
   std::string logged_;
   mutable std::mutex problem_mtx_;
   std::string problem_;

@@ -5,6 +5,7 @@
 #include "leasehold/lease_actor.hpp"
 #include "leasehold/protocol/invariant.hpp"
 #include "leasehold/retry.hpp"
+#include "leasehold/slot/finishing.hpp"
 #include "leasehold/spec/rerun.hpp"
 #include "leasehold/unit/plan_call.hpp"
 #include "leasehold/worker/family.hpp"
@@ -31,13 +32,18 @@ run_spec_ptr spec_of_pool(const run_request& request) {
 } // namespace
 
 run_spec_ptr slot_options::spec() const {
-  if (!current_timetable || !request)
+  auto is_borrowed = borrows_schedule && *borrows_schedule;
+  if (!request || (!current_timetable && !is_borrowed))
     return first_spec;
-  auto times = current_timetable();
   auto current = *request;
-  current.pool = {times.schedule.has_value(), times.only_triggered, times.rerun,
-                  times.backoff};
-  current.late_after = times.late_after;
+  if (current_timetable) {
+    auto times = current_timetable();
+    current.pool = {times.schedule.has_value(), times.only_triggered,
+                    times.rerun, times.backoff};
+    current.late_after = times.late_after;
+  }
+  if (is_borrowed && current.pool)
+    current.pool->has_schedule = true;
   return spec_of_pool(current);
 }
 
@@ -51,7 +57,8 @@ std::shared_ptr<const slot_options> with_defaults(slot_options options) {
   fill(timing.backoff, 1s);
   fill(timing.cleanup, 5s);
   timing.grace = std::clamp(timing.grace, duration::zero(), max_duration);
-  timing.finish = std::clamp(timing.finish, duration::zero(), max_duration);
+  if (timing.finish)
+    timing.finish = std::clamp(*timing.finish, duration::zero(), max_duration);
   if (auto& request = options.request; request && request->pool) {
     request->pool->backoff = timing.backoff;
     options.first_spec = spec_of_pool(*request);
@@ -226,9 +233,13 @@ void slot::on_grant(grant& won) {
 }
 
 void slot::on_stop(stop_mode how) {
-  if (auto limit = options_->timing.finish;
+  const auto& timing = options_->timing;
+  if (auto limit
+      = timing.finish.value_or(options_->stated_grace.value_or(timing.grace));
       how == stop_mode::stop && limit > 0s
-      && state_.phase == unit_phase::running) {
+      && state_.phase == unit_phase::running
+      && finish_rule{timing.finish, run_->control->spec.get(), run_->held.found}
+           .lets_go_on(run_->held.tok)) {
     set_alarm(slot_alarm::finish, limit);
     how = stop_mode::drain;
   }

@@ -12,6 +12,7 @@
 #include "leasehold/spec/resolve.hpp"
 #include "leasehold/unit/begin_run.hpp"
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -44,6 +45,12 @@ struct slot_options {
   bool waits_for_release = true;
   std::optional<foreign_work> foreign = {};
   std::function<fleet::timetable()> current_timetable = {};
+
+  /// See member_settings::borrows_schedule.
+  std::shared_ptr<std::atomic<bool>> borrows_schedule = {};
+  /// The grace period as the user has stated it, if `timing.grace` adds the
+  /// time to kill a command.
+  std::optional<duration> stated_grace = {};
 
   /// What `request` amounts to, before any change of the timetable.
   run_spec_ptr first_spec = {};

@@ -197,7 +197,7 @@ old_state_rule::choice state_choice_of(const run_request& x,
     return resume;
   if (x.afresh)
     return *x.afresh ? afresh : resume;
-  if (has_period(x))
+  if (has_period(x) || (x.pool && x.pool->has_schedule))
     return afresh;
   // The units of a pool without times are services, which keep their state.
   return x.pool && !spec.is_job() ? resume : open;
@@ -231,6 +231,10 @@ fallible<run_spec> resolve(const run_request& request, store_time now) {
     = {extent_of(request, spec), request.poll, request.timeout, request.nested};
   if (request.pool)
     spec.pool = {rerun_in_force(request.pool->rerun), request.pool->backoff};
+  if (request.is_from_file)
+    spec.spell = [](const state_choice& x) {
+      return x.state.is_afresh() ? "afresh: true" : "afresh: false";
+    };
   return spec;
 }
 

@@ -27,6 +27,8 @@ struct run_request { // NOLINT(*.Padding): its fields are ordered by subject.
   run_owner owner = run_owner::caller;
   /// The options come from a command line.
   bool is_from_shell = false;
+  /// The options come from a YAML file.
+  bool is_from_file = false;
 
   std::string every = {};
   fleet::missed_mode missed = fleet::missed_mode::once;

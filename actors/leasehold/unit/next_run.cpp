@@ -15,6 +15,8 @@ void take_plan_steps(plan_draft& plan) {
   const auto& times = plan.rules.pool.schedule;
   auto result = times ? follow_schedule(plan, *times) : follow_rerun(plan);
   if (result == step_result::go_on)
+    result = await_prerequisites(plan);
+  if (result == step_result::go_on)
     start_or_back_off(plan);
 }
 

@@ -5,6 +5,7 @@
 // time a call outside of a pool runs. This is a pure function.
 #pragma once
 
+#include "leasehold/fleet/completion.hpp"
 #include "leasehold/fleet/options.hpp"
 #include "leasehold/unit/begin_run.hpp"
 
@@ -59,7 +60,8 @@ struct unit_facts { // NOLINT(*.Padding): its fields are ordered by source.
   /// The last scheduled time for which the store has refused an acquire,
   /// because its run was already done or missed.
   std::optional<store_time> refused = {};
-  /// The unit was found due in time, and has only waited for a permit since.
+  /// The unit was found due in time, and has only waited for a permit or a
+  /// prerequisite since.
   bool is_queued = false;
   /// The latest scheduled time for which some unit of the pool has begun to
   /// run. It is absent unless the pool has max_held, which makes units queue
@@ -75,6 +77,10 @@ struct unit_facts { // NOLINT(*.Padding): its fields are ordered by source.
   bool has_other_member = false;
   /// The unit has failed twice here, but not on some other member of the pool.
   bool has_sounder_peer = false;
+  /// The record of the pool that this one runs after; null if there is none.
+  const fleet::followed_pool* followed = nullptr;
+  /// If the list of units is read for each due time: it is good up to this one.
+  std::optional<store_time> listed_until = {};
 
   // -- only for a call --------------------------------------------------------
 
@@ -82,6 +88,9 @@ struct unit_facts { // NOLINT(*.Padding): its fields are ordered by source.
   /// This machine's time when the record had been read.
   store_time own_time = {};
 };
+
+/// What a due unit of a pool waits for.
+enum class prerequisite : std::uint8_t { none, other_pool, list };
 
 struct next_run {
   /// Only a pool writes marks, and only a call is refused.
@@ -115,6 +124,8 @@ struct next_run {
   sequel then = sequel::none;
   /// For `refuse`.
   failure refusal = {};
+  /// For `wait`: what must come before the run for `note.due_us`.
+  prerequisite awaits = prerequisite::none;
 };
 
 /// Adds to `facts` the operators' triggers that no run up to the token `last`

@@ -80,6 +80,19 @@ std::string fields_of(const state_choice& x, bool is_c) {
   return text.substr(2);
 }
 
+std::string advice_for_pool(const state_case& x, const run_spec& spec) {
+  using choice = old_state_rule::choice;
+  if (kind_of(x) == state_kind::later)
+    return "; finish that with trigger --due, or add --discard for this one";
+  auto option = [&spec](choice what) {
+    const state_choice given{.state = {what}};
+    return '`' + (spec.spell ? spec.spell(given) : fields_of(given, false))
+           + '`';
+  };
+  return "; to start anew give its pool " + option(choice::afresh)
+         + ", and to continue " + option(choice::resume) + ", and restart it";
+}
+
 } // namespace
 
 state_kind kind_of(const state_case& x) {
@@ -116,12 +129,7 @@ std::string explain_refusal(std::string_view work_id, const state_case& x,
   auto text
     = printable(work_id) + " has the checkpoint of " + cause_of_refusal(x);
   if (spec.owner == run_owner::service)
-    return text
-           + (kind_of(x) == state_kind::later
-                ? "; finish that with trigger --due, or add --discard for this "
-                  "one"
-                : "; to start anew give its pool `afresh: true`, and to "
-                  "continue `afresh: false`, and restart it");
+    return text + advice_for_pool(x, spec);
   text += ", so it does not start; choose one:";
   for (const auto& [what, effect] : choices_for(x, spec.state))
     text.append("\n  ")

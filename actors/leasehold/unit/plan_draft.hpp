@@ -71,6 +71,10 @@ step_result follow_schedule(plan_draft& plan, const fleet::schedule& times);
 /// Takes the place of `follow_schedule` in a pool without a schedule.
 step_result follow_rerun(plan_draft& plan);
 
+/// Holds a due unit back until the pool that it runs after is complete, and its
+/// own pool has read its list.
+step_result await_prerequisites(plan_draft& plan);
+
 /// Starts a unit that is due, unless it backs off or is left to other members.
 void start_or_back_off(plan_draft& plan);
 

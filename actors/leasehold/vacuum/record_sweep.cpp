@@ -4,6 +4,7 @@
 #include "leasehold/backend/calls.hpp"
 #include "leasehold/backend/rules.hpp"
 #include "leasehold/entity_records/entity_records.hpp"
+#include "leasehold/fleet/key_values.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/roster.hpp"
 #include "leasehold/fleet/row_finder.hpp"
@@ -99,7 +100,7 @@ private:
   bool needs_histories(const backend::listing& page) const {
     return std::ranges::any_of(page.rows, [&](const backend::row& x) {
       return is_old(x, page.now_us)
-             && (is_under_prefix(x)
+             && (is_under_prefix(x) || is_pool_record(x.work_id)
                  || (!x.state_bytes && place_in(x.work_id).number != 0));
     });
   }
@@ -136,6 +137,24 @@ private:
     });
   }
 
+  /// Whether `x` is the record of a pool that runs, or that one runs after.
+  bool is_of_running_pool(const backend::row& x) const {
+    return std::ranges::any_of(members_, [&x](const member& who) {
+      return x.work_id.starts_with(pool_work_id(who.pool))
+             || x.work_id.starts_with(pool_work_id(who.after));
+    });
+  }
+
+  /// Such a pool may never run again, so nobody would write its record anew.
+  static bool says_work_is_over(const backend::row& x) {
+    if (!x.state)
+      return x.state_bytes.has_value();
+    auto is_over = false;
+    for (key_value_reader in{*x.state}; in.next();)
+      in("over", is_over);
+    return is_over;
+  }
+
   /// Whether no running pool publishes the record's work ID as one of its
   /// units, and the record either never belonged to a pool or was removed from
   /// it.
@@ -153,6 +172,8 @@ private:
   bool should_delete(const backend::row& x, std::int64_t now_us) const {
     if (!is_old(x, now_us))
       return false;
+    if (is_pool_record(x.work_id))
+      return !is_of_running_pool(x) && !says_work_is_over(x);
     if (plan_.replaces_store_sweep && is_taken_by_store(x, now_us))
       return true;
     if (is_empty(x, now_us))

@@ -10,6 +10,7 @@
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/table.hpp"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -121,7 +122,7 @@ int check_config(const globals& flags, const bool& connect) {
   print(formatted("{}, store {} ({}){}\n", text, source.display(),
                   origin_of_store(flags, loaded),
                   connect ? ", which is reachable" : ""));
-  for (auto& pool : settings->pools)
+  for (auto& pool : settings->pools) {
     if (auto& x = pool.schedule; !x.cron.empty())
       print(
         formatted("pool {}: {}{}\n", internal::printable(pool.name),
@@ -130,6 +131,14 @@ int check_config(const globals& flags, const bool& connect) {
                   x.jitter.count() == 0
                     ? ""
                     : "; plus up to " + internal::format_duration(x.jitter)));
+    if (!pool.after.empty())
+      print(formatted(
+        "pool {}: after {}{}\n", internal::printable(pool.name),
+        internal::printable(pool.after),
+        std::ranges::contains(settings->pools, pool.after, &config::pool::name)
+          ? ""
+          : ", which is not in this file"));
+  }
   return exit_code::ok;
 }
 

@@ -145,6 +145,14 @@ int hand_over_work(const globals& flags, const handover_options& options) {
   auto session = source.open();
   for (auto& id : request.work_ids)
     refuse_entity(source, *session, id, entity_verb::handover);
+  if (!request.from.empty() && request.finish == 0s && !flags.quiet
+      && !wants_document(flags)
+      && std::ranges::any_of(try_view(source, *session).members, [&](auto& x) {
+           return x.holder_id == request.from && x.schedule_id != 0
+                  && x.held != 0;
+         }))
+    print_stderr("scheduled runs without a checkpoint may first run to their "
+                 "end; --finish limits that wait");
   auto began = std::chrono::steady_clock::now();
   auto answer = fleet::hand_over(*session, request, wait_unless_interrupted);
   auto code = interrupted_exit;
@@ -185,7 +193,10 @@ void add_handover(CLI::App& app, globals& flags, chosen& run) {
 
 The work gets its usual stop signal and grace period, and the successor resumes
 from its last checkpoint. handover returns once the successors hold the leases,
-or says why they do not and exits 1. For a dead holder, use break.)");
+or says why they do not and exits 1. For a dead holder, use break.
+
+A scheduled run without a checkpoint would begin again, so --from waits for its
+end. --finish limits that wait.)");
   auto& options = set_action(*cmd, flags, run, hand_over_work);
   auto& request = options.request;
   auto* work = cmd->add_option("work", request.work_ids, "The work IDs");

@@ -61,10 +61,17 @@ void print_members(const globals& flags, const fleet::view& all) {
     print_diagnostic(text);
   for (auto& x : internal::unit_reporter{all}.problems())
     print_diagnostic(on_one_line(x.text));
-  if (!flags.quiet)
-    for (auto& wish : all.wishes)
-      if (!has_no_member(all, wish))
-        print_stderr(wish_text(wish));
+  if (flags.quiet)
+    return;
+  std::set<std::string> waits;
+  for (auto& x : all.members)
+    if (!x.waiting.empty() && x.problems.empty())
+      waits.insert("pool " + internal::printable(x.pool) + ' ' + x.waiting);
+  for (const auto& text : waits)
+    print_stderr(on_one_line(text));
+  for (auto& wish : all.wishes)
+    if (!has_no_member(all, wish))
+      print_stderr(wish_text(wish));
 }
 
 int list_members(const globals& flags) {

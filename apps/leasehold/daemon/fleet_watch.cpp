@@ -44,12 +44,21 @@ struct fleet_watch::pool_reader {
   live_settings_ptr live;
   std::shared_ptr<pool_board> board;
   std::int64_t next_due_us = 0;
+  std::string published_schedule = {};
+
+  /// Only the members know the times that a pool takes from another.
+  void note_borrowed_times(const fleet::view& all) {
+    auto text = schedule_of(all, pool);
+    if (std::exchange(published_schedule, text) != text)
+      live->borrow(fleet::schedule::from_text(text));
+  }
 
   void operator()(const event_view& x) {
     auto& log = owner.context_.log;
     if (x.kind == event_kind::fleet_view) {
       owner.note(*x.view);
-      auto schedule = live->timetable().schedule;
+      note_borrowed_times(*x.view);
+      auto schedule = live->schedule();
       auto due_us = schedule ? schedule->next(x.view->now_us) : 0;
       if (std::exchange(next_due_us, due_us) == due_us)
         return;
@@ -60,6 +69,10 @@ struct fleet_watch::pool_reader {
     } else if (x.kind == event_kind::fleet_warning
                && x.result.code == ec::config_invalid) {
       log.write(log_level::warning, "schedules_differ",
+                {{"pool", pool}, {"detail", std::string{x.result.detail}}});
+    } else if (x.kind == event_kind::fleet_warning
+               && x.result.code == ec::not_due) {
+      log.write(log_level::warning, "held_back",
                 {{"pool", pool}, {"detail", std::string{x.result.detail}}});
     } else if (x.kind == event_kind::fleet_warning) {
       // Skip the warning about an outdated table, which the schema check at
@@ -89,12 +102,11 @@ fleet::options fleet_watch::options_for(const live_settings_ptr& live,
   result.semaphore = x.semaphore;
   result.share = static_cast<fleet::share_mode>(x.share);
   // Coordination with other processes needs fencing tokens, which a table of
-  // plain locks lacks. Enable it even there if the pool has a schedule, a
+  // plain locks lacks. Enable it even there if the pool has due times, a
   // semaphore or `only-triggered`. A pool that a reload adds with such an
   // option then fails, instead of silently ignoring the option.
-  result.enabled = has_fencing_tokens(context_.source)
-                   || !x.schedule.cron.empty() || x.places != 0
-                   || x.only_triggered;
+  result.enabled = has_fencing_tokens(context_.source) || x.may_have_times()
+                   || x.places != 0 || x.only_triggered;
   result.observer = stream_events_to(
     {pool_reader{*this, x.name, live, watched.board},
      std::bind_front(&event_stream::on_event, watched.events)});

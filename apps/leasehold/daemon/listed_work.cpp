@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/daemon/listed_work.hpp"
 
-#include "leasehold/daemon/work_lister.hpp"
 #include "leasehold/messages.hpp"
 
 #include <algorithm>
@@ -23,12 +22,22 @@ void listed_work::follow(caf::actor_system& sys, const config::pool& x) {
     }
     keep([&](auto& pool) { return pool != x.name; });
   }
-  auto on_list = [this, pool = x.name](std::vector<std::string> work_ids) {
+  auto on_list = [this, pool = x.name](unit_listing list) {
     context_.post(
-      std::bind_front(&listed_work::take, this, pool, std::move(work_ids)));
+      std::bind_front(&listed_work::take, this, pool, std::move(list)));
   };
+  auto wanted_us = std::make_shared<std::atomic<std::int64_t>>(0);
+  has_work = has_work || !x.work.empty();
   members_[x.name]
-    = {x, spawn_work_lister(sys, context_, x, has_work, on_list)};
+    = {x, spawn_work_lister(sys, context_, x, has_work, wanted_us, on_list),
+       wanted_us};
+}
+
+void listed_work::read_for(const std::string& pool, std::int64_t due_us) {
+  auto pos = members_.find(pool);
+  if (pos != members_.end()
+      && pos->second.wanted_us->exchange(due_us) != due_us)
+    post_anon(pos->second.lister, internal::wake{});
 }
 
 void listed_work::keep(
@@ -41,14 +50,13 @@ void listed_work::keep(
   });
 }
 
-void listed_work::take(const std::string& pool,
-                       std::vector<std::string> work_ids) {
+void listed_work::take(const std::string& pool, unit_listing list) {
   auto pos = members_.find(pool);
   if (pos == members_.end() || context_.is_stopping)
     return;
   auto& known = pos->second;
   known.is_awaited = known.settings.source.every > duration::zero();
-  on_list_(known.settings, std::move(work_ids));
+  on_list_(known.settings, std::move(list));
   context_.has_updates();
 }
 

@@ -28,19 +28,33 @@ public:
     return times_;
   }
 
+  /// The pool's own schedule, or else that of the pool which it runs after.
+  std::optional<fleet::schedule> schedule() const {
+    std::lock_guard guard{mtx_};
+    return times_.schedule || times_.after.empty() ? times_.schedule
+                                                   : borrowed_;
+  }
+
+  void borrow(std::optional<fleet::schedule> times) {
+    std::lock_guard guard{mtx_};
+    borrowed_ = std::move(times);
+  }
+
   void set(config::pool x) {
-    fleet::timetable times{.jitter = x.schedule.jitter,
+    fleet::timetable times{.missed
+                           = static_cast<fleet::missed_mode>(x.schedule.missed),
+                           .jitter = x.schedule.jitter,
                            .deadline = x.schedule.deadline,
                            .late_after = x.late_after,
                            .only_triggered = x.only_triggered,
                            .rerun = x.has_rerun ? x.rerun : duration::zero(),
-                           .backoff = x.backoff};
+                           .backoff = x.backoff,
+                           .after = x.after,
+                           .has_fixed_list = !x.follows_list()};
     if (auto old = get(); old && old->schedule == x.schedule)
       times.schedule = timetable().schedule;
     else if (!x.schedule.cron.empty())
       times.schedule.emplace(x.schedule.cron, x.schedule.timezone);
-    if (x.schedule.missed == config::missed_mode::skip)
-      times.missed = fleet::missed_mode::skip;
     auto next = std::make_shared<const config::pool>(std::move(x));
     std::lock_guard guard{mtx_};
     current_ = std::move(next);
@@ -51,6 +65,7 @@ private:
   mutable std::mutex mtx_;
   std::shared_ptr<const config::pool> current_;
   fleet::timetable times_;
+  std::optional<fleet::schedule> borrowed_;
 };
 
 using live_settings_ptr = std::shared_ptr<live_settings>;

@@ -46,13 +46,13 @@ public:
     caf::anon_send_exit(actor, caf::exit_reason::user_shutdown);
   }
 
-  void reload(const std::vector<std::string>& work_ids) override {
+  void reload(replace_work_ids list) override {
     if (is_over)
       return log_.write(log_level::error, "reload_failed",
                         {{"pool", name_}, {"reason", "the pool actor ended"}});
     ++lists_;
     has_work = true;
-    post_anon(work_list_of(actor), replace_work_ids{work_ids});
+    post_anon(work_list_of(actor), std::move(list));
   }
 
   void remove(std::vector<std::string> work_ids) override {
@@ -143,7 +143,7 @@ public:
     post_anon(actor, request_);
   }
 
-  void reload(const std::vector<std::string>&) override {
+  void reload(replace_work_ids) override {
     if (has_failed)
       begin();
   }
@@ -174,14 +174,16 @@ private:
 } // namespace
 
 part_ptr start_pool(caf::actor_system& sys, const pool_context& context,
-                    pool_options options) {
+                    pool_options options,
+                    std::optional<duration> stated_grace) {
   auto name = options.fleet.name;
   auto lease = options.lease;
   auto own = std::make_shared<pool_part>(context.log, name);
   options.outlives_units = true;
   own->actor = checked(internal::spawn_watched_pool(
                          sys, std::move(options),
-                         in_main_thread(context, own, &pool_part::on_report)),
+                         in_main_thread(context, own, &pool_part::on_report),
+                         {.is_from_file = true, .stated_grace = stated_grace}),
                        name);
   end_lease_with(own->actor, lease);
   post_anon(own->actor, run_pool{});

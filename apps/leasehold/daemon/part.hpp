@@ -6,6 +6,7 @@
 #include "leasehold/pool.hpp"
 
 #include <memory>
+#include <optional>
 #include <stdexcept>
 #include <string>
 #include <vector>
@@ -26,7 +27,7 @@ public:
 
   /// Makes these the units of a pool. An election that has failed for good
   /// starts again instead.
-  virtual void reload(const std::vector<std::string>& work_ids) = 0;
+  virtual void reload(replace_work_ids list) = 0;
 
   /// Removes units from a pool.
   virtual void remove(std::vector<std::string> /*work_ids*/) {
@@ -47,7 +48,8 @@ using part_ptr = std::shared_ptr<part>;
 /// Starts a pool that outlives its units. It logs each time that they have all
 /// ended. @throws std::runtime_error if the options are wrong.
 part_ptr start_pool(caf::actor_system& sys, const pool_context& context,
-                    pool_options options);
+                    pool_options options,
+                    std::optional<duration> stated_grace = {});
 
 /// Makes this process a candidate in an election. It competes again
 /// after each term, until it is stopped, or its work retires or fails for good.

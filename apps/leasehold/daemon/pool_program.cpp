@@ -77,7 +77,7 @@ duration longest_stop(const config::file& settings) {
   for (const auto* group : {&settings.pools, &settings.elections})
     for (const auto& x : *group)
       result = std::max(
-        result, x.stop.finish + time_to_stop(x.stop.grace, true) + x.cleanup
+        result, longest_finish(x) + time_to_stop(x.stop.grace, true) + x.cleanup
                   + (x.on_failure.empty() ? 0s : 2 * on_failure_limit));
   return result + slack;
 }

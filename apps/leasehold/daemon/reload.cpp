@@ -90,13 +90,15 @@ void reload_settings(live_settings& live, const config::pool& fresh,
 
 void reload_timetable(live_settings& live, const config::pool& fresh,
                       bool has_leases, pending_options& pending) {
-  if (!has_leases && (fresh.only_triggered || !fresh.schedule.cron.empty())) {
-    pending.insert(fresh.only_triggered ? "pools[].only-triggered"
-                                        : "pools[].schedule");
+  if (!has_leases && (fresh.only_triggered || fresh.may_have_times())) {
+    pending.insert(fresh.only_triggered   ? "pools[].only-triggered"
+                   : !fresh.after.empty() ? "pools[].after"
+                                          : "pools[].schedule");
     return;
   }
   auto next = *live.get();
   next.schedule = fresh.schedule;
+  next.after = fresh.after;
   next.only_triggered = fresh.only_triggered;
   next.late_after = fresh.late_after;
   next.rerun = fresh.rerun;

@@ -43,7 +43,8 @@ slot_timing timing_of(const config::pool& pool) {
           pool.backoff,
           pool.cleanup,
           time_to_stop(pool.stop.grace, !pool.stop.command.empty()),
-          pool.stop.finish};
+          pool.stop.has_finish ? std::optional{pool.stop.finish}
+                               : std::nullopt};
 }
 
 std::vector<std::string> missing_in(const std::vector<std::string>& some,
@@ -55,10 +56,10 @@ std::vector<std::string> missing_in(const std::vector<std::string>& some,
   return result;
 }
 
-/// Whether this pool gets its list of units from a `work.command`.
+/// Whether this pool's list of units is read again without a reload.
 bool is_listed_in(const config::file& settings, const std::string& pool) {
   return std::ranges::any_of(settings.pools, [&pool](auto& x) {
-    return x.name == pool && !x.source.command.empty();
+    return x.name == pool && x.follows_list();
   });
 }
 
@@ -68,6 +69,11 @@ config::pool with_work(config::pool x, std::vector<std::string> work_ids) {
 }
 
 } // namespace
+
+duration longest_finish(const config::pool& x) {
+  return x.stop.has_finish || !x.may_have_times() ? x.stop.finish
+                                                  : x.stop.grace;
+}
 
 running_pools::running_pools(const config::file& settings, pool_context context)
   : settings_(settings), context_(std::move(context)) {
@@ -105,11 +111,12 @@ running_pools::~running_pools() {
 }
 
 void running_pools::start() {
-  for (auto& pool : settings_.pools)
+  for (auto& pool : settings_.pools) {
     if (pool.source.command.empty())
       add_pool(pool);
-    else
+    if (pool.follows_list())
       lists_.follow(*sys_, pool);
+  }
   for (auto& election : settings_.elections)
     add_election(election);
 }
@@ -118,8 +125,9 @@ void running_pools::stop(bool now) {
   dismiss(std::move(stand_in_));
   lists_.keep([](auto&) { return false; });
   for (auto& each : pools_)
-    if (auto limit = each.settings->get()->stop.finish;
-        !now && limit > duration::zero())
+    if (auto limit = longest_finish(*each.settings->get());
+        !now && limit > duration::zero()
+        && !units_in(each.name, shown_phase::running).empty())
       context_.log.write(log_level::info, "finishing",
                          {{"pool", each.name},
                           {"within", internal::format_duration(limit)},
@@ -137,8 +145,13 @@ void running_pools::leave() {
 }
 
 bool running_pools::has_work() const {
+  auto lists_again = [this](const member& x) {
+    return !context_.is_stopping && !x.actor->is_over
+           && x.settings->get()->follows_list() && x.settings->schedule();
+  };
   return std::ranges::any_of(parts(), &part::has_work) || !leaving_.empty()
-         || lists_.is_awaited() || alerts_ > 0;
+         || lists_.is_awaited() || std::ranges::any_of(pools_, lists_again)
+         || alerts_ > 0;
 }
 
 bool running_pools::is_over() const {
@@ -191,7 +204,7 @@ changes running_pools::apply(const config::file& fresh) {
       done.added += pool.work.size();
       add_pool(pool);
     }
-    if (is_listed)
+    if (pool.follows_list())
       lists_.follow(*sys_, pool);
   }
   for (auto& election : fresh.elections) {
@@ -334,8 +347,12 @@ void running_pools::add_pool(const config::pool& x) {
   slots.afresh = x.afresh;
   slots.max_held = x.max_held;
   slots.fleet = fleet_.options_for(live, watched);
+  slots.fleet.read_list = [this, name = x.name](std::int64_t due_us) {
+    context_.post([this, name, due_us] { lists_.read_for(name, due_us); });
+  };
   pools_.push_back({x.name, std::move(live),
-                    start_pool(*sys_, context_, std::move(slots)), has_run});
+                    start_pool(*sys_, context_, std::move(slots), x.stop.grace),
+                    has_run});
 }
 
 void running_pools::add_election(const config::pool& x) {
@@ -358,7 +375,7 @@ void running_pools::change_work(member& known,
                                 const std::vector<std::string>& old,
                                 const std::vector<std::string>& fresh,
                                 const std::vector<std::string>& dead,
-                                changes& done) {
+                                changes& done, std::int64_t due_us) {
   auto removed = missing_in(old, fresh);
   done.added += missing_in(fresh, old).size();
   done.removed += removed.size();
@@ -370,7 +387,7 @@ void running_pools::change_work(member& known,
   context_.watch.set_work(known.name, fresh);
   if (!again.empty())
     known.actor->remove(again);
-  known.actor->reload(fresh);
+  known.actor->reload({.work_ids = fresh, .due_us = due_us});
 }
 
 std::vector<std::string> running_pools::units_in(const std::string& pool,
@@ -395,16 +412,17 @@ void running_pools::drop_if_done(const std::string& pool) {
   });
 }
 
-void running_pools::take_list(const config::pool& settings,
-                              std::vector<std::string> work_ids) {
+void running_pools::take_list(const config::pool& settings, unit_listing list) {
   auto& name = settings.name;
+  auto& work_ids = list.work_ids;
   drop_foreign(name, work_ids);
   changes done;
   if (auto* known = find(pools_, name)) {
     auto now = known->settings->get();
     known->settings->set(with_work(*now, work_ids));
-    change_work(*known, now->work, work_ids, {}, done);
-  } else if (!work_ids.empty()) {
+    change_work(*known, now->work, work_ids, {}, done, list.due_us);
+  } else if (!work_ids.empty() || settings.may_have_times()) {
+    // Even without units, only a pool can tell when its list is due again.
     done.added = work_ids.size();
     add_pool(with_work(settings, std::move(work_ids)));
   }

@@ -29,6 +29,9 @@ struct changes {
   std::size_t revived = 0;
 };
 
+/// The longest that a stop lets a run of this pool go on.
+duration longest_finish(const config::pool& x);
+
 /// All actors of `leasehold pool`: pools, elections, and what they share. Ends
 /// them in the right order. Belongs to one thread.
 class running_pools {
@@ -106,7 +109,8 @@ private:
   /// The units in `dead` are retried if they are still in `fresh`.
   void change_work(member& known, const std::vector<std::string>& old,
                    const std::vector<std::string>& fresh,
-                   const std::vector<std::string>& dead, changes& done);
+                   const std::vector<std::string>& dead, changes& done,
+                   std::int64_t due_us = 0);
 
   std::vector<std::string> units_in(const std::string& pool,
                                     shown_phase phase) const;
@@ -115,8 +119,7 @@ private:
   /// their records again.
   void drop_if_done(const std::string& pool);
 
-  void take_list(const config::pool& settings,
-                 std::vector<std::string> work_ids);
+  void take_list(const config::pool& settings, unit_listing list);
 
   /// Removes and reports the units that belong to another pool or election.
   void drop_foreign(const std::string& pool,

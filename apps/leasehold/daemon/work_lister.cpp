@@ -6,6 +6,7 @@
 #include "leasehold/child_worker/child_worker.hpp"
 #include "leasehold/config/load.hpp"
 #include "leasehold/daemon/problem_board.hpp"
+#include "leasehold/input/text_file.hpp"
 #include "leasehold/log/repeat_filter.hpp"
 #include "leasehold/support/format.hpp"
 #include "leasehold/waiting/places.hpp"
@@ -29,9 +30,11 @@ constexpr duration pause_after_failure = 10s;
 class work_lister : public caf::event_based_actor {
 public:
   work_lister(caf::actor_config& cfg, const pool_context* context,
-              config::pool pool, bool has_work, list_receiver on_list)
+              config::pool pool, bool has_work,
+              std::shared_ptr<const std::atomic<std::int64_t>> wanted_us,
+              list_receiver on_list)
     : caf::event_based_actor(cfg), context_(*context), pool_(std::move(pool)),
-      on_list_(std::move(on_list)),
+      wanted_us_(std::move(wanted_us)), on_list_(std::move(on_list)),
       failures_(context_.log, {"pool", pool_.name}, "work_list_failed"),
       has_work_(has_work) {
     // nop
@@ -71,8 +74,25 @@ protected:
 
 private:
   void start() {
-    running_ = true;
     again_ = false;
+    due_us_ = *wanted_us_;
+    is_file() ? read_file() : start_command();
+  }
+
+  bool is_file() const {
+    return pool_.source.command.empty();
+  }
+
+  void read_file() {
+    auto text
+      = internal::read_text(pool_.source.file, config::max_unit_list_bytes);
+    take(text ? config::parse_units(*text)
+              : config::unit_list{.problem = "work.file cannot be read: "
+                                             + text.error().detail});
+  }
+
+  void start_command() {
+    running_ = true;
     process::child_spec spec;
     spec.capture_limit = config::max_unit_list_bytes;
     // The command runs through a shell, so that a script without #! works.
@@ -107,9 +127,17 @@ private:
       got = config::parse_units(*how.output);
     else
       got.problem = result_of(how, {}).detail;
+    take(std::move(got));
+  }
+
+  void take(config::unit_list got) {
     auto pause = pool_.source.every;
     add_prefix(got);
     publish(got);
+    // A due time stays open for as long as the list is blank.
+    if (got.is_blank && pool_.may_have_times()
+        && (pause <= 0s || pause > pause_after_failure))
+      pause = pause_after_failure;
     if (!got.problem.empty()) {
       context_.log.write(failures_.on_failure({}, got.problem),
                          "work_list_failed",
@@ -120,9 +148,9 @@ private:
       pause = pause_after_failure;
     } else {
       has_work_ = !got.units.empty();
-      if (has_work_)
+      if (has_work_ && !is_file())
         warn_of_header(got.units.front().substr(pool_.source.prefix.size()));
-      on_list_(std::move(got.units));
+      on_list_({std::move(got.units), due_us_});
     }
     if (again_) {
       start();
@@ -158,16 +186,18 @@ private:
   void publish(const config::unit_list& got) {
     if (got.problem.empty())
       failures_.on_success({});
-    context_.problems.set(
-      problem_source::list,
-      {!got.problem.empty() ? "work.command fails, so the list of units is "
-                              "missing or out of date; see "
-                              "work_list_failed in the log"
-       : got.is_blank
-         ? "work.command prints nothing; if there is no work, let it print "
-           "\"# none\""
-         : "",
-       pool_.name});
+    std::string text;
+    if (!got.problem.empty())
+      text = formatted("{}, so the list of units is missing or out of date; "
+                       "see work_list_failed in the log",
+                       is_file() ? "work.file cannot be used"
+                                 : "work.command fails");
+    else if (got.is_blank)
+      text = is_file()
+               ? "work.file is empty; if there is no work, write \"# none\""
+               : "work.command prints nothing; if there is no work, let it "
+                 "print \"# none\"";
+    context_.problems.set(problem_source::list, {text, pool_.name});
   }
 
   /// Whether to hold back an empty list until a later run confirms it. Empty
@@ -187,8 +217,10 @@ private:
       log_empty_output("there is no work for this pool");
     else if (is_new)
       log_empty_output(
-        "if it prints nothing again in 10s, all units of work in this pool "
-        "will stop; print \"# none\" to stop them immediately");
+        formatted("if it {} again in 10s, all units of work in this pool will "
+                  "stop; {} \"# none\" to stop them immediately",
+                  is_file() ? "is empty" : "prints nothing",
+                  is_file() ? "write" : "print"));
     else if (has_work_ && stays)
       log_empty_output("stopping all units of work in this pool");
     return has_work_ && !stays;
@@ -205,11 +237,16 @@ private:
     context_.log.write(
       log_level::warning, "work_list_empty",
       {{"pool", pool_.name},
-       {"detail", "work.command printed nothing: " + consequence}});
+       {"detail",
+        (is_file() ? "work.file is empty: " : "work.command printed nothing: ")
+          + consequence}});
   }
 
   const pool_context& context_;
   const config::pool pool_;
+  std::shared_ptr<const std::atomic<std::int64_t>> wanted_us_;
+  /// The value of `wanted_us_` when the last reading began.
+  std::int64_t due_us_ = 0;
   list_receiver on_list_;
   repeat_filter failures_;
   /// Whether the last valid list had any units.
@@ -227,12 +264,13 @@ private:
 
 } // namespace
 
-caf::actor spawn_work_lister(caf::actor_system& sys,
-                             const pool_context& context,
-                             const config::pool& pool, bool has_work,
-                             list_receiver on_list) {
-  return caf::actor{
-    sys.spawn<work_lister>(&context, pool, has_work, std::move(on_list))};
+caf::actor
+spawn_work_lister(caf::actor_system& sys, const pool_context& context,
+                  const config::pool& pool, bool has_work,
+                  std::shared_ptr<const std::atomic<std::int64_t>> wanted_us,
+                  list_receiver on_list) {
+  return caf::actor{sys.spawn<work_lister>(
+    &context, pool, has_work, std::move(wanted_us), std::move(on_list))};
 }
 
 } // namespace leasehold::app

@@ -51,9 +51,10 @@ void require_support(const backend::store_source& source,
         require_leases(source, option("semaphore"));
       if (!x.contact.empty())
         require_leases(source, option("contact"));
-      if (!x.schedule.cron.empty()) {
-        require_leases(source, option("schedule"));
-        require_new_table(source, found, option("schedule"));
+      if (x.may_have_times()) {
+        auto name = option(x.after.empty() ? "schedule" : "option after");
+        require_leases(source, name);
+        require_new_table(source, found, name);
       }
     }
 }

@@ -31,9 +31,9 @@ std::string name_of_record(const internal::named_record& x) {
 
 void record_sample::add(const internal::named_record& x) {
   constexpr std::int64_t most_named = 20;
-  // The records that announce pool members are not counted: those of stopped
+  // The records of pools and their members are not counted: those of stopped
   // members have no effect, and would crowd out the other names.
-  if (!fleet::is_member_record(x.work_id)
+  if (!fleet::is_member_record(x.work_id) && !fleet::is_pool_record(x.work_id)
       && x.work_id != internal::identity_work_id && ++count <= most_named)
     names.push_back(name_of_record(x));
 }

@@ -101,6 +101,7 @@ record_kind kind_of(std::string_view work_id) noexcept {
     return kind_tag_in(work_id).second;
   return is_member_record(work_id)  ? record_kind::member
          : is_wish_record(work_id)  ? record_kind::wish
+         : is_pool_record(work_id)  ? record_kind::pool
          : is_fleet_record(work_id) ? record_kind::unknown
                                     : record_kind::work;
 }
@@ -139,6 +140,11 @@ internal::fallible<> check_sweep_prefix(std::string_view prefix) {
 }
 
 // -- members and wishes -------------------------------------------------------
+
+std::string pool_work_id(std::string_view name) {
+  return std::string{pool_prefix}
+         + internal::hex_digits(internal::digest_of(name));
+}
 
 std::string member_work_id(std::uint64_t random) {
   return std::string{internal::member_prefix} + internal::hex_digits(random);

@@ -29,8 +29,10 @@ enum class record_kind : std::uint8_t {
   shard,
   // The work IDs of these begin with `reserved_prefix`. A member is a process
   // in a pool. A wish is an operator's request to pause, hand over or drain.
+  // The record of a pool says for which due times that pool is complete.
   member,
   wish,
+  pool,
   // The work IDs of these begin with `entity_prefix`. A marker says when to
   // check an entity's alarm, a roster is a list of active entities from version
   // 0.6 or earlier, and a trouble report says why requests to a shard fail.
@@ -79,6 +81,15 @@ inline bool is_member_record(std::string_view work_id) noexcept {
 inline bool is_wish_record(std::string_view work_id) noexcept {
   return work_id.starts_with(internal::wish_prefix);
 }
+
+inline constexpr std::string_view pool_prefix = "leasehold:pool/";
+
+inline bool is_pool_record(std::string_view work_id) noexcept {
+  return work_id.starts_with(pool_prefix);
+}
+
+/// A node that keeps groups apart appends '@' and the group to this work ID.
+std::string pool_work_id(std::string_view name);
 
 std::string member_work_id(std::uint64_t random);
 

@@ -2,6 +2,7 @@
 #include "leasehold/schedule.hpp"
 
 #include "leasehold/identifier.hpp"
+#include "leasehold/schedule/local_zone.hpp"
 #include "leasehold/schedule/zones.hpp"
 #include "leasehold/support/digest.hpp"
 #include "leasehold/support/enum_names.hpp"
@@ -171,6 +172,7 @@ struct cron_line {
   bool fixed_hours = false;
   bool fixed_minutes = false;
   bool either_day = false;
+  bool has_zone = false;
   cctz::time_zone zone = cctz::utc_time_zone();
   std::string text;
   std::int64_t id = 0;
@@ -258,19 +260,49 @@ struct cron_line {
   }
 };
 
-cron_line read_cron_line(std::string_view cron, std::string_view zone) {
-  std::string zone_name{zone};
+/// Refuses an expression that restricts both day fields. Cron runs it on the
+/// days that match either, or both if one has a step, and others differ again.
+void check_day_fields(const std::vector<std::string>& words,
+                      const std::string& zone_prefix) {
+  auto is_open = [&words](std::size_t i) {
+    return words[i].starts_with('*')
+           && read_field(words[i], cron_fields[i])
+                == read_field("*", cron_fields[i]);
+  };
+  if (is_open(2) || is_open(4))
+    return;
+  auto with = [&](const std::string& days, const std::string& weekdays) {
+    return zone_prefix + words[0] + ' ' + words[1] + ' ' + days + ' ' + words[3]
+           + ' ' + weekdays;
+  };
+  throw std::invalid_argument{
+    "it restricts both the day of the month and the day of the week, which "
+    "schedulers read in different ways; for the days that match both, use #, "
+    "as in TUE#1,TUE#3 for the first and third Tuesday; for those that match "
+    "either, write two expressions: \""
+    + with(words[2], "*") + "; " + with("*", words[4]) + '"'};
+}
+
+cron_line read_cron_line(std::string_view cron, std::string_view zone,
+                         bool is_stored) {
+  std::string zone_name{zone.empty() ? "UTC" : zone};
+  std::string zone_prefix;
   std::string fields;
   for (auto& word : cron_words(cron)) {
     if (fields.empty()
-        && (word.starts_with("CRON_TZ=") || word.starts_with("TZ=")))
+        && (word.starts_with("CRON_TZ=") || word.starts_with("TZ="))) {
       zone_name = word.substr(word.find('=') + 1);
-    else
+      zone_prefix = word + ' ';
+    } else {
       fields += word + ' ';
+    }
   }
   std::optional<cron_line> x;
   try {
-    x.emplace(split_fields(fields));
+    auto words = split_fields(fields);
+    x.emplace(words);
+    if (!is_stored)
+      check_day_fields(words, zone_prefix);
     if (x->distance(0, 1) == cron_line::never)
       throw std::invalid_argument{
         "that date does not exist; correct the day or the month"};
@@ -282,6 +314,7 @@ cron_line read_cron_line(std::string_view cron, std::string_view zone) {
   if (!found)
     throw std::runtime_error{internal::zone_problem(zone_name)};
   x->zone = *found;
+  x->has_zone = !zone.empty() || !zone_prefix.empty();
   x->text = fields + zone_name;
   auto meaning = std::move(zone_name);
   for (auto& set : {x->minutes, x->hours, x->days, x->months, x->weekdays})
@@ -290,6 +323,27 @@ cron_line read_cron_line(std::string_view cron, std::string_view zone) {
   // The ID has 52 bits, which every store keeps exactly.
   x->id = static_cast<std::int64_t>(internal::digest_of(meaning) >> 12) | 1;
   return std::move(*x);
+}
+
+/// The minutes of three days in a row.
+using minute_set = std::bitset<3 * 24 * 60>;
+
+/// Whether the lines name other times on the day of `time` if they are read on
+/// a clock that is `ahead` of UTC.
+bool differs_from_utc(
+  const std::vector<std::pair<const cron_line*, minute_set>>& lines,
+  microseconds time, microseconds ahead) {
+  constexpr std::size_t day_minutes = 24 * 60;
+  constexpr std::chrono::minutes minute{1};
+  auto today = cctz::civil_day{} + floor<std::chrono::days>(time).count();
+  minute_set named;
+  for (const auto& [line, of_day] : lines)
+    for (int i = 0; i < 3; ++i)
+      if (line->matches(today + (i - 1)))
+        named |= of_day << static_cast<std::size_t>(i) * day_minutes;
+  auto shift = static_cast<std::size_t>(std::abs(ahead / minute));
+  auto local = ahead > microseconds::zero() ? named >> shift : named << shift;
+  return ((named ^ local) >> day_minutes << 2 * day_minutes).any();
 }
 
 } // namespace
@@ -309,7 +363,13 @@ struct schedule::rules {
   }
 };
 
-schedule::schedule(std::string_view cron, std::string_view zone) {
+schedule::schedule(std::string_view cron, std::string_view zone)
+  : schedule(cron, zone, false) {
+  // nop
+}
+
+schedule::schedule(std::string_view cron, std::string_view zone,
+                   bool is_stored) {
   if (std::ranges::count(cron, ';') >= most_cron_lines)
     throw std::runtime_error{
       "a schedule can have " + std::to_string(most_cron_lines)
@@ -317,7 +377,7 @@ schedule::schedule(std::string_view cron, std::string_view zone) {
   auto all = std::make_shared<rules>();
   std::set<std::int64_t> ids;
   for (auto& line : internal::split(cron, ';')) {
-    auto& x = all->lines.emplace_back(read_cron_line(line, zone));
+    auto& x = all->lines.emplace_back(read_cron_line(line, zone, is_stored));
     all->text.append(all->text.empty() ? "" : "; ").append(x.text);
     if (ids.insert(x.id).second)
       all->id ^= x.id;
@@ -348,9 +408,37 @@ std::optional<schedule> schedule::from_text(std::string_view text) {
     cron += (cron.empty() ? "TZ=" : ";TZ=") + line.substr(gap + 1) + ' '
             + line.substr(0, gap);
   }
-  auto got = parse(cron);
-  auto* result = std::get_if<schedule>(&got);
-  return result != nullptr ? std::optional{*result} : std::nullopt;
+  try {
+    return schedule{cron, {}, true};
+  } catch (const std::runtime_error&) {
+    return std::nullopt;
+  }
+}
+
+std::string schedule::zone_problem(std::int64_t now_us) const {
+  std::vector<std::pair<const cron_line*, minute_set>> lines;
+  for (const auto& x : rules_->lines) {
+    if (x.has_zone)
+      continue;
+    auto& of_day = lines.emplace_back(&x, minute_set{}).second;
+    for (std::size_t hour = 0; hour < 24; ++hour)
+      for (std::size_t minute = 0; minute < 60; ++minute)
+        of_day[hour * 60 + minute] = x.hours[hour] && x.minutes[minute];
+  }
+  for (int day = 0; day <= 366 && !lines.empty(); ++day) {
+    auto time = microseconds{now_us} + std::chrono::days{day};
+    auto local = internal::local_offset_at(time);
+    if (local.ahead == microseconds::zero()
+        || !differs_from_utc(lines, time, local.ahead))
+      continue;
+    const auto& first = lines.front().first->text;
+    return "the schedule "
+           + internal::printable(first.substr(0, first.rfind(' ')))
+           + " has no time zone, and its times differ between UTC and this "
+             "machine's zone ("
+           + local.abbreviation + ")";
+  }
+  return {};
 }
 
 const std::string& schedule::text() const {

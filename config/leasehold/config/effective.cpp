@@ -80,8 +80,8 @@ bool is_unset(std::string_view key, const T& member) {
     return member <= T{}
            && is_one_of(key, {"sweep.older", "work.every", "progress.within",
                               "weight", "schedule.jitter", "semaphore.places",
-                              "stop.finish", "timeout", "attempts",
-                              "schedule.deadline", "late-after"});
+                              "timeout", "attempts", "schedule.deadline",
+                              "late-after"});
 }
 
 /// Formats the member of the option `decl`, which may be null.
@@ -145,8 +145,13 @@ std::string value_of(const pool& x, std::string_view key) {
            + "}";
   if (key == "run.output")
     return output_yaml(x.run);
-  if (x.schedule == schedule_options{} ? key.starts_with("schedule.")
-                                       : key == "rerun")
+  if (key == "stop.finish" && !x.stop.has_finish)
+    return {};
+  if (key.starts_with("schedule.") && x.schedule == schedule_options{})
+    return {};
+  if (x.schedule.cron.empty()
+        ? key == "schedule.timezone" && x.schedule.timezone == "UTC"
+        : key == "rerun")
     return {};
   // A pool that names its `rerun` treats checkpoints otherwise.
   if ((x.only_triggered || !x.has_rerun) && key == "rerun")

@@ -46,7 +46,7 @@ struct load_result {
 };
 
 struct unit_list {
-  std::vector<std::string> units;
+  std::vector<std::string> units = {};
   /// The first thing that is wrong with the list; empty if it can be used.
   std::string problem;
   /// There is not even a comment, as when whoever should have written the list

@@ -186,18 +186,20 @@ constexpr std::array options{
     "kept.",
     "shard-{0..15}", OF_POOL(source.range), reloadable},
   option{"pools[].work.file", text, "", "",
-    "A UTF-8 file with one work ID per line, read at startup and on HUP. "
-    "Surrounding spaces are ignored, and lines that start with # are comments. "
-    "IDs may be quoted as in CSV.",
+    "A UTF-8 file with one work ID per line, read at startup, on HUP and at "
+    "each due time. Surrounding spaces are ignored, and lines that start with "
+    "# are comments. IDs may be quoted as in CSV.",
     "/etc/leasehold/tenants", OF_POOL(source.file), reloadable},
   option{"pools[].work.command", words, "", "",
     "A command that prints work IDs as in work.file. It runs at startup, on "
-    "HUP and after work.every. If it fails, the pool keeps its units. If it "
-    "prints nothing twice, 10s apart, all units stop.",
+    "HUP, after work.every and at each due time. If it fails, the pool keeps "
+    "its units, but starts none for a new due time. If it prints nothing "
+    "twice, 10s apart, all units stop.",
     "[psql, -Atc, select id from tenants]", OF_POOL(source.command),
     reloadable},
   option{"pools[].work.every", duration, "", "1s 36500d",
-    "Delay between runs of work.command. By default it runs again only on HUP.",
+    "Delay between runs of work.command. By default it runs again only on HUP "
+    "and at due times.",
     "1m", OF_POOL(source.every), reloadable},
   option{"pools[].work.prefix", text, "", "",
     "Put before each listed name to make its work ID, so that pools can list "
@@ -220,11 +222,12 @@ constexpr std::array options{
     "such lines. A unit succeeds once for each due time. Replaces rerun.",
     "\"0 2 * * *\"", OF_POOL(schedule.cron), reloadable},
   option{"pools[].schedule.timezone", text, "", "",
-    "The time zone of schedule.cron. The default is UTC.",
+    "The time zone of schedule.cron. It may be left out only if UTC and this "
+    "machine's zone give the same times.",
     "Europe/Berlin", OF_POOL(schedule.timezone), reloadable},
-  option{"pools[].schedule.missed", choice, "", "once skip",
-    "Whether one run makes up for missed due times (once, the default), or the "
-    "unit waits for the next (skip).",
+  option{"pools[].schedule.missed", choice, "", "once skip all",
+    "Whether one run makes up for missed due times (once, the default), the "
+    "unit waits for the next (skip), or each gets a run, oldest first (all).",
     "skip", OF_POOL(schedule.missed), reloadable},
   option{"pools[].schedule.jitter", duration, "", any_duration,
     "Each unit starts up to this long after its due time, always with the same "
@@ -234,14 +237,19 @@ constexpr std::array options{
     "How long after its due time a run may still begin or be retried. Off by "
     "default.",
     "4h", OF_POOL(schedule.deadline), reloadable},
+  option{"pools[].after", text, "", "",
+    "The name of another pool. A unit runs for a due time only once all units "
+    "of that pool have succeeded for it, or have retired. Without "
+    "schedule.cron, this pool takes the due times of the other.",
+    "import", OF_POOL(after), reloadable},
   option{"pools[].only-triggered", choice, "false", "true false",
     "Whether a unit runs only after `leasehold trigger`. Replaces rerun. It "
     "then gets one attempt, unless attempts is set.",
     "true", OF_POOL(only_triggered), reloadable},
   option{"pools[].afresh", choice, "", "true false",
     "Whether a run drops the checkpoint of a success or of another due time. "
-    "By default, a pool with schedule, rerun or only-triggered refuses such a "
-    "run, and any other continues.",
+    "The default is true in a pool with due times. Otherwise a pool with rerun "
+    "or only-triggered refuses such a run, and any other continues.",
     "true", OF_POOL(afresh)},
   option{"pools[].late-after", duration, "", "1s 36500d",
     "How long after its due time a unit without a success is late. By default, "
@@ -258,7 +266,8 @@ constexpr std::array options{
   LEASEHOLD_SHARED("pools[].", reloadable),
   option{"pools[].stop.finish", duration, "", any_duration,
     "How long running work may go on before stop.signal, when the pool stops "
-    "or drops its unit. Nothing new starts meanwhile.",
+    "or drops its unit. Nothing new starts meanwhile. The default is "
+    "stop.grace for a scheduled run without a checkpoint, and otherwise 0.",
     "10m", OF_POOL(stop.finish)},
   LEASEHOLD_RUN("pools[]."),
   option{"pools[].timeout", duration, "", positive_duration,

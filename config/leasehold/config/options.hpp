@@ -35,6 +35,8 @@ struct stop_options {
   std::vector<std::string> command;
   /// How long running work may go on before it gets the signal.
   duration finish{0};
+  /// The file gives `finish`.
+  bool has_finish = false;
   /// The signal goes to the command alone, and not to its descendants.
   bool spares_children = false;
 };
@@ -86,7 +88,8 @@ struct work_source {
 /// In the order of fleet::share_mode.
 enum class share_mode : std::uint8_t { greedy, even, move };
 
-enum class missed_mode : std::uint8_t { once, skip };
+/// In the order of fleet::missed_mode.
+enum class missed_mode : std::uint8_t { once, skip, all };
 
 struct schedule_options {
   /// Empty: there is no schedule.
@@ -147,6 +150,19 @@ struct pool {
   bool only_triggered = false;
   /// 0: it follows from the interval.
   duration late_after{0};
+  /// The pool that this one runs after; empty: none.
+  std::string after = {};
+
+  /// Whether it has a schedule, or may get one from the pool in `after`.
+  bool may_have_times() const {
+    return !schedule.cron.empty() || !after.empty();
+  }
+
+  /// Whether its list of units is read again while it runs, and without HUP.
+  bool follows_list() const {
+    return !source.command.empty()
+           || (!source.file.empty() && may_have_times());
+  }
 };
 
 using backend::schema_policy;

@@ -53,6 +53,7 @@ pool check_section(scope options, std::string_view kind,
   x.name = "?";
   assign_from(options, x);
   x.has_rerun = options.has("rerun");
+  x.stop.has_finish = options.has("stop.finish");
   options.title = concat(kind, " ", printable(x.name));
   if (options.is_missing("name"))
     options.error("name", "this ", kind, " needs a name");
@@ -150,6 +151,7 @@ file check(check_context context) {
                       "histories; shorten it");
     result.pools.push_back(std::move(x));
   }
+  check_order(context, result.pools);
   for (auto& each : doc.elections)
     result.elections.push_back(check_section(
       {context, each}, "election", result.store, check_election_work));

@@ -98,6 +98,9 @@ duration default_store_timeout(check_context& context);
 
 void check_fleet(const scope& options, pool& x);
 
+/// Checks `after`. `pools` are those of the document, in their order.
+void check_order(check_context& context, const std::vector<pool>& pools);
+
 void check_run(const scope& options, pool& x);
 
 /// Resolves the program of the command `key` and checks that it can be run in

@@ -2,9 +2,11 @@
 //
 // Checks the options for shares, schedules, failures, semaphores and contacts.
 #include "leasehold/backend/catalogue.hpp"
+#include "leasehold/clock.hpp"
 #include "leasehold/config/internal/check.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/schedule.hpp"
+#include "leasehold/schedule/pool_order.hpp"
 
 #include <algorithm>
 
@@ -18,14 +20,26 @@ void check_schedule(const scope& options, const schedule_options& x) {
     auto got = fleet::schedule::parse(cron, zone);
     if (auto* why = std::get_if<std::string>(&got))
       options.error(blamed, blamed, " of ", options.title, ": ", *why);
+    else if (auto doubt = std::get<fleet::schedule>(got).zone_problem(
+               system_store_clock()());
+             !doubt.empty())
+      options.error(blamed, blamed, " of ", options.title, ": ", doubt,
+                    "; write schedule: {cron: ..., timezone: UTC}, or name "
+                    "another zone, such as Europe/Berlin");
   };
   if (options.has(key))
-    try_parse(key, x.cron.c_str(), "UTC");
-  if (options.has("schedule.timezone"))
+    try_parse(key, x.cron.c_str(),
+              options.is_missing("schedule.timezone") ? "" : "UTC");
+  if (options.has("schedule.timezone") && x.timezone.empty())
+    options.error("schedule.timezone", "schedule.timezone of ", options.title,
+                  " is empty; name a zone, such as UTC or Europe/Berlin");
+  else if (options.has("schedule.timezone"))
     try_parse("schedule.timezone", "@daily", x.timezone.c_str());
   for (auto* other : {"schedule.timezone", "schedule.missed", "schedule.jitter",
                       "schedule.deadline"})
-    if (options.has(other) && options.is_missing(key))
+    if (options.has(other) && options.is_missing(key)
+        && (options.is_missing("after")
+            || std::string_view{other} == "schedule.timezone"))
       options.error(other, other, " requires schedule.cron, which ",
                     options.title, " does not have");
   if (x.deadline > duration::zero() && x.deadline <= x.jitter)
@@ -72,9 +86,9 @@ void check_failures(const scope& options, pool& x) {
                   ") must not be longer than its max (", x.max_backoff,
                   "); swap them");
   auto interval = interval_of(x.schedule);
-  if (interval && options.is_missing("backoff")) {
+  if ((interval || !x.after.empty()) && options.is_missing("backoff")) {
     x.backoff = 10s;
-    x.max_backoff = std::min<duration>(10min, *interval);
+    x.max_backoff = std::min<duration>(10min, interval.value_or(10min));
   }
   if (interval && x.schedule.jitter > *interval)
     options.error("schedule.jitter", "schedule.jitter (", x.schedule.jitter,
@@ -82,7 +96,7 @@ void check_failures(const scope& options, pool& x) {
                   options.title, "; use at most ", *interval);
   if (x.only_triggered)
     return;
-  if (x.attempts != 0 && x.schedule.cron.empty() && options.is_missing("rerun"))
+  if (x.attempts != 0 && !x.may_have_times() && options.is_missing("rerun"))
     options.warning("attempts", options.title,
                     " gets new attempts after rerun, which is 1s; set rerun or "
                     "a schedule, or use quarantine.after to stop for good");
@@ -99,6 +113,9 @@ void check_only_triggered(const scope& options) {
     options.error(
       "only-triggered", options.title,
       " has both only-triggered and a schedule; remove one of them");
+  if (options.has("after"))
+    options.error("only-triggered", options.title,
+                  " has both only-triggered and after; remove one of them");
   for (auto* key : {"rerun", "late-after"})
     if (options.own.values.contains(key))
       options.warning(key, key, " has no effect, because ", options.title,
@@ -146,6 +163,28 @@ void check_fleet(const scope& options, pool& x) {
     check_only_triggered(options);
   check_failures(options, x);
   check_semaphore(options, x);
+}
+
+void check_order(check_context& context, const std::vector<pool>& pools) {
+  std::vector<leasehold::internal::ordered_pool> all;
+  for (std::size_t i = 0; i < pools.size(); ++i) {
+    const scope options{context, context.doc.pools[i]};
+    all.push_back({pools[i].name, pools[i].after,
+                   !options.is_missing("schedule.cron"),
+                   !options.is_missing("run.exit-codes.retired")});
+  }
+  for (std::size_t i = 0; i < all.size(); ++i) {
+    const scope options{context, context.doc.pools[i]};
+    if (!options.has("after"))
+      continue;
+    if (auto bad = leasehold::internal::identifier_problem(all[i].after);
+        !bad.empty())
+      options.error("after", "after ", bad);
+    else if (auto why = order_problem(
+               all, all[i], "give it a schedule, or run.exit-codes.retired");
+             !why.empty())
+      options.error("after", why);
+  }
 }
 
 } // namespace leasehold::config::internal

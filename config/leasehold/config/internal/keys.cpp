@@ -30,6 +30,7 @@ constexpr std::pair<std::string_view, std::string_view> key_synonyms[]
      {"ttl", "lease"},
      {"renew", "heartbeat"},
      {"schedule", "cron"},
+     {"after", "dependson needs requires follows"},
      {"attempts", "retries maxattempts backofflimit"},
      {"timeout", "timelimit deadline"},
      {"semaphore", "places concurrency"},
