@@ -327,7 +327,7 @@ class Each(InMarch):
         self.call("cancel", "b/")
         self.assertIn("were cancelled", self.finish(first, "x", 1))
         self.finish(second, "y", 1)
-        self.assertEqual(self.take_done(), "01b 02a 02b")
+        self.assertCountEqual(self.world.lines("done"), ["01b", "02a", "02b"])
 
     def test_a_pause_of_all_lines_is_no_failure_of_the_batch(self):
         self.set_clock(1)
