@@ -95,6 +95,13 @@ groups:
         annotations:
           summary: "something keeps a member{{ with $labels.pool }} of pool {{ . }}{{ end }} from its work"
           description: "leasehold members says what it is, and what to do."
+      - alert: LeaseholdUnitWarning
+        expr: max by (job, pool) (leasehold_fleet_warnings) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} units{{ with $labels.pool }} of pool {{ . }}{{ end }} have a dropped run or damaged due times"
+          description: "leasehold check names them, and says what to do."
       - alert: LeaseholdFleetUnread
         expr: leasehold_store_up == 1 unless leasehold_fleet_complete == 1
         for: 1h

@@ -254,6 +254,8 @@ tests:
     input_series:
       - series: leasehold_fleet_problems{job="l", instance="a", pool="p"}
         values: 1x10 0x60
+      - series: leasehold_fleet_warnings{job="l", instance="a", pool="p"}
+        values: 2x10 0x60
       - series: leasehold_fleet_problems{job="l", instance="a"}
         values: 0x70
       - series: leasehold_store_up{job="l", instance="a"}
@@ -271,6 +273,13 @@ tests:
               summary: something keeps a member of pool p from its work
               description: leasehold members says what it is, and what to do.
       - {alertname: LeaseholdMemberProblem, eval_time: 20m, exp_alerts: []}
+      - alertname: LeaseholdUnitWarning
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: l, pool: p}
+            exp_annotations:
+              summary: 2 units of pool p have a dropped run or damaged due times
+              description: leasehold check names them, and says what to do.
       - alertname: LeaseholdFleetUnread
         eval_time: 65m
         exp_alerts:

@@ -62,9 +62,11 @@ blocking::result<handover_report> hand_over(backend::store& store,
 /// with `paused`; with invalid_argument if the unit is unknown or retired; and
 /// with deadline_exceeded and not_delivered if no member starts the unit in
 /// time, after which the request is withdrawn. With `due`, it fails with
-/// not_due if the run for that time has succeeded, and with lease_held if a run
-/// for another time outlasts the timeout. With `wait`, it waits out an outage
-/// that is shorter than the timeout or than the ttl of the run.
+/// not_due if the run for that time has succeeded, and with invalid_argument if
+/// its checkpoint was discarded, both unless `again` is set. It fails with
+/// lease_held if a run for another time outlasts the timeout. With `wait`, it
+/// waits out an outage that is shorter than the timeout or than the ttl of the
+/// run.
 blocking::result<trigger_report> trigger(backend::store& store,
                                          const trigger_request& request,
                                          const waiter& wait = wait_unless());

@@ -97,6 +97,22 @@ struct unit_report {
   /// All readers of a shared lock, if the caller has looked them up.
   std::vector<std::string> readers{};
 
+  /// Nonzero if the unit is late because its present run has lasted far longer
+  /// than any whole run in its history: the length of the longest of those.
+  duration longest_run{0};
+  /// Calls with `every` keep running for a failed time, and later ones wait.
+  bool holds_back_times = false;
+  /// The due times, oldest first, whose checkpoints were discarded after a stop
+  /// or a crash, so that no failure has told anybody of them.
+  std::vector<std::int64_t> dropped_us{};
+  /// The record's list of the due times that are done cannot be read.
+  bool has_damaged_times = false;
+
+  /// Whether the unit needs an operator, whatever its condition.
+  bool has_warning() const {
+    return !dropped_us.empty() || has_damaged_times;
+  }
+
   /// Whether the unit's run was asked to stop, and goes on beyond its grace
   /// period.
   bool is_stuck() const {

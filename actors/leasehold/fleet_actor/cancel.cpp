@@ -2,8 +2,8 @@
 //
 // Implements an operator's cancellation of a run. The call stores a handover
 // request that names the operator as the successor, and then records the
-// cancellation in the unit's history. So pools need to understand only
-// handovers. If the operator's process dies before it has recorded the
+// cancellation in the unit's history. So pools and calls need to understand
+// only handovers. If the operator's process dies before it has recorded the
 // cancellation, the run just resumes.
 #include "leasehold/backend/operator_grant.hpp"
 #include "leasehold/fleet/records.hpp"
@@ -53,6 +53,7 @@ private:
     auto past = internal::past_of(record, steps_.now());
     const auto* who
       = internal::unit_reporter{all}.member_for(record.work_id, &record);
+    is_called_ = who == nullptr && is_run_by_calls(past);
     // `rests` says whether the unit would stay idle after the cancellation,
     // because it has a schedule or runs only when triggered. If its pool is not
     // running, the history tells: pools store a `rerun` delay with each run of
@@ -62,11 +63,13 @@ private:
                    : past.standing.due.owed
                        || (past.last && past.last->note.attempt != 0
                            && !past.last->rerun);
-    if (!rests)
-      reject(title_
-             + " has no schedule, so nothing would keep it from starting "
-               "again; stop it with: leasehold pause --exact --stop "
-             + title_);
+    if (!rests && !is_called_)
+      reject(
+        title_
+        + " has no schedule, and no record of `every`, so nothing would keep "
+          "it "
+          "from starting again; stop it with: leasehold pause --exact --stop "
+        + title_);
   }
 
   cancel_report give_up() {
@@ -79,7 +82,7 @@ private:
       auto record = read();
       auto past = internal::past_of(record, steps_.now());
       auto is_taken = is_held(record, steps_.now_us());
-      auto is_open = has_open_run(past);
+      auto is_open = has_open_run(past) || (is_called_ && has_open_call(past));
       // Cancel nothing if no run is open any more, or if the open run is for
       // another due time than the one that was found first.
       if (was_open && (!is_open || past.standing.due.tried != tried))
@@ -97,7 +100,7 @@ private:
             + " within " + internal::format_duration(request_.timeout)
             + ", so nothing is cancelled; cancel it again with a longer wait"};
       if (is_taken && is_open) {
-        if (!past.last->ended)
+        if (past.last && !past.last->ended)
           report.holder_id = past.last->holder_id;
         ask_to_stop(record);
       }
@@ -121,8 +124,13 @@ private:
       return false;
     report.is_changed = true;
     const auto& known = past.standing.due;
-    report.due_us
-      = internal::to_us(owes_tried_time(known) ? known.tried : past.last->due);
+    auto due = owes_tried_time(known)
+                 ? known.tried
+                 : past.last.and_then([](auto& run) { return run.due; });
+    // A call goes by the ledger, and not by the standing.
+    if (auto time = lease->ledger.unfinished_time(); is_called_ && time)
+      due = lease->ledger.cancelled = time;
+    report.due_us = internal::to_us(due);
     steps_.warn_on_failure("it may be cancelled all the same: see its history");
     steps_.write_history_mark(
       *lease, {.ending = run_ending::cancelled,
@@ -138,6 +146,8 @@ private:
   const std::string title_;
   const std::string by_;
   wish wish_;
+  /// No pool has the unit, but calls with `every` run it.
+  bool is_called_ = false;
 };
 
 } // namespace

@@ -29,7 +29,8 @@ internal::fallible<> name_time(const trigger_request& request, const view& all,
       ec::invalid_argument,
       "no running pool is known to have " + title
         + "; start its pool, or use run"
-        + (last && last->note.is_afresh ? " --afresh" : "") + " --due "
+        + (last && last->note.is_afresh ? " --afresh" : "")
+        + (request.again ? " --again" : "") + " --due "
         + (is_exact
              ? due_text(*due)
              : "with an exact time" + internal::known_times(record, now)));
@@ -46,7 +47,9 @@ internal::fallible<> name_time(const trigger_request& request, const view& all,
   if (record.number == 0)
     return {};
   auto past = internal::past_of(record, now);
-  if (auto open = refuse_if_done(record, past, *due, now); !open)
+  if (auto open = refuse_if_done(record, past, *due, now,
+                                 "use trigger --again, or `again` in code");
+      !open && !request.again)
     return open;
   // The unit is held, and its holder may yet change what is checked here. A
   // trigger is satisfied by any run with a token above `call.number`. So set

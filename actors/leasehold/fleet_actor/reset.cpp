@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// An operator's call to clear the failures of units.
+// An operator's call to clear the failures and warnings of units, and to repair
+// their ledgers.
 #include "leasehold/backend/operator_grant.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet_actor/session.hpp"
@@ -37,8 +38,9 @@ void write_reset(session& steps, run_note note, exit_mode found,
     note.standing
       = standing_after_reset(past, steps.now()).transform(internal::to_public);
     ledger = internal::ledger_of(record, got.previous, steps.now());
-    if (has_settled_future(past.standing.due, steps.now()))
-      ledger.done.erase({steps.now(), internal::store_time::max()});
+    if (ledger.is_damaged())
+      note.detail = "its list of due times was rebuilt from the history";
+    ledger = ledger_after_reset(std::move(ledger), record, past, steps.now());
     if (ends_retirement && internal::shows_retirement(record, steps.now())) {
       got.previous.exit = exit_mode::finished;
       note.detail = "it is no longer retired";
@@ -78,7 +80,7 @@ std::vector<reset_unit> reset_each(session steps,
     auto& report = result.emplace_back(reset_unit{id});
     auto past = internal::past_of(*record, steps.now());
     report.failures = past.standing.counts.failures;
-    if (standing_after_reset(past, steps.now()) || revives)
+    if (needs_reset(*record, past, steps.now()) || revives)
       write_reset(steps, note, record->exit, revives, report);
     if (report.is_changed
         && (revives

@@ -295,6 +295,8 @@ blocking::result<trigger_report> trigger(backend::store& store,
     check_period("timeout", request.timeout);
     if (request.discards && request.due.empty())
       reject("only a run for a named time discards a checkpoint; name one");
+    if (request.again && request.due.empty())
+      reject("only a run for a named time can be made again; name one");
     if (request.timeout == 0s)
       reject("a timeout of 0 leaves no member time to start; use a longer one");
     auto units = trigger_call{{store, wait}, request}.run();

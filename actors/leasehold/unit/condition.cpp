@@ -5,6 +5,7 @@
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/unit/lateness.hpp"
 #include "leasehold/unit/recovery.hpp"
+#include "leasehold/unit/running_time.hpp"
 
 #include <algorithm>
 
@@ -33,10 +34,13 @@ public:
     is_failing_ = is_failing();
     find_start();
     find_wait();
-    auto is_late = is_overdue() && !given_.is_paused;
+    auto is_late = (is_overdue() || outlasted_) && !given_.is_paused;
+    if (is_late)
+      report_.longest_run = outlasted_.value_or(duration::zero());
     report_.due_us = to_us(is_late && !due_ ? waits_since_ : due_);
     report_.is_late = is_late || report_.is_stuck();
     report_.condition = condition();
+    report_.holds_back_times = is_failing_ && holds_back_later_times(unit_);
   }
 
 private:
@@ -80,10 +84,14 @@ private:
   void find_start() {
     if (!awaits_trigger())
       start_ = expected_start_of(unit_, expected_);
-    due_ = start_.at;
     report_.awaits_place = awaits_place();
-    if (is_under_way() && !is_failing_)
-      start_.slack = slack_while_held(unit_, expected_, start_);
+    if (is_under_way() && !is_failing_ && !awaits_trigger()) {
+      start_ = start_while_held(unit_, expected_, start_);
+      if (is_running() && last_ != nullptr && !last_->ended
+          && is_limited_by_period(unit_, expected_))
+        outlasted_ = outlasted_run(unit_, given_.now);
+    }
+    due_ = start_.at;
   }
 
   bool awaits_place() const {
@@ -206,6 +214,8 @@ private:
   /// The due time to report, which a new unit has even without `start_`.
   std::optional<store_time> due_;
   std::optional<store_time> waits_since_;
+  /// Set if the present run seems to hang.
+  std::optional<duration> outlasted_;
 };
 
 } // namespace

@@ -23,8 +23,8 @@ struct unit_case {
   std::optional<exit_mode> before_idle = {};
 };
 
-/// Sets `condition`, `due_us`, `is_late` and `awaits_place` of a report whose
-/// other fields are set.
+/// Sets `condition`, `due_us`, `is_late`, `awaits_place`, `longest_run` and
+/// `holds_back_times` of a report whose other fields are set.
 void decide_condition(const unit_case& given, fleet::unit_report& report);
 
 } // namespace leasehold::internal

@@ -22,7 +22,7 @@ std::string night_name(store_time due) {
 }
 
 fallible<> refuse_if_done(const backend::row& record, const unit_past& past,
-                          store_time due, store_time now) {
+                          store_time due, store_time now, const char* advice) {
   auto title = printable(record.work_id);
   auto time = night_name(due);
   if (!past.ledger)
@@ -30,17 +30,26 @@ fallible<> refuse_if_done(const backend::row& record, const unit_past& past,
       ec::invalid_argument,
       "a due time needs the past runs of " + title
         + ", which this store does not keep; use a table of leasehold's own");
+  if (past.ledger->has_forgotten(due) && past.ledger->is_damaged())
+    return fail_with(ec::invalid_argument,
+                     "the record of " + title
+                       + " has a damaged list of due times, and so no longer "
+                         "knows whether "
+                       + time
+                       + " has succeeded; rebuild the list from its history "
+                         "with: leasehold reset "
+                       + title);
   if (past.ledger->has_forgotten(due))
     return fail_with(ec::invalid_argument,
                      "the record of " + title + " no longer knows whether "
                        + time + " has succeeded; to run it all the same, "
-                       + use_again);
+                       + advice);
   if (is_dropped(past, due))
     return fail_with(ec::invalid_argument,
                      "the unfinished checkpoint of " + title + " for " + time
                        + " was discarded, so a run would repeat the part that "
                          "was finished; to run it all the same, "
-                       + use_again);
+                       + advice);
   if (!is_done(past, due))
     return {};
   auto runs = shown_history_of(record, now);
@@ -48,7 +57,7 @@ fallible<> refuse_if_done(const backend::row& record, const unit_past& past,
   return fail_with(
     ec::not_due, title + " has already succeeded for " + time
                    + (run == nullptr ? "" : ", on " + printable(run->holder_id))
-                   + "; to repeat it, " + use_again);
+                   + "; to repeat it, " + advice);
 }
 
 bool is_left_undone(const unit_past& past) {

@@ -24,9 +24,10 @@ inline constexpr auto use_again = "use run --again, or `again` in code";
 
 /// Refuses a run for the time `due`: with not_due if that time is done, and
 /// with invalid_argument if the record cannot tell, or if the checkpoint of
-/// that time was discarded.
+/// that time was discarded. `advice` says how to run it all the same.
 fallible<> refuse_if_done(const backend::row& record, const unit_past& past,
-                          store_time due, store_time now);
+                          store_time due, store_time now,
+                          const char* advice = use_again);
 
 /// Whether the last run has left its work undone: it has failed, or was cut
 /// short before its due time was done, and no operator has settled that.

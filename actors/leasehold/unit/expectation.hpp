@@ -4,6 +4,7 @@
 #pragma once
 
 #include "leasehold/unit/border.hpp"
+#include "leasehold/unit/ledger.hpp"
 
 #include <span>
 
@@ -16,6 +17,8 @@ struct unit_evidence {
   internal::standing standing = {};
   /// Absent if the unit has never run.
   std::optional<last_success> success = {};
+  /// Empty if the store keeps none.
+  unit_ledger ledger = {};
 };
 
 /// The schedule or interval of a unit. run_note describes the fields.

@@ -49,6 +49,11 @@ struct history_entry {
     return internal::is_mark(ending);
   }
 
+  /// Whether the unit's work has run, unlike for a mark, a lock or a dry run.
+  bool is_work() const {
+    return !is_mark() && !note.is_lock && !note.is_dry_run;
+  }
+
   /// Whether an operator or a caller has named the run's time.
   bool is_for_named_time() const {
     return due && !next;

@@ -2,6 +2,7 @@
 #include "leasehold/unit/lateness.hpp"
 
 #include "leasehold/unit/done.hpp"
+#include "leasehold/unit/running_time.hpp"
 
 #include <algorithm>
 #include <span>
@@ -57,6 +58,11 @@ expected_start start_after_success(const unit_evidence& unit,
   auto due_after = [&](duration pause, duration limit) {
     auto last = timely_success(unit, limit);
     auto from = expected.rerun ? last.ended : last.began;
+    if (const auto* run
+        = last.due ? success_for(unit.runs, *last.due) : nullptr;
+        from && run != nullptr && run->note.every != duration::zero())
+      if (auto start = counted_start_of(unit, *run); start != run->began)
+        from = std::min(*from, start);
     return from ? *from + pause : unit.standing.due.missed;
   };
   if (auto rerun = expected.rerun)
@@ -74,6 +80,29 @@ expected_start start_after_success(const unit_evidence& unit,
   return {};
 }
 
+/// If the last run of `every` was cancelled: when the unit is late without a
+/// further success. As in a pool, the cancelled time is no longer expected.
+std::optional<store_time> limit_after_cancel(const unit_evidence& unit) {
+  auto run = std::ranges::find_if(unit.runs, &history_entry::is_work);
+  if (run == unit.runs.end() || !run->due || run->due != unit.ledger.cancelled
+      || run->note.every == duration::zero())
+    return std::nullopt;
+  return period_start_of(unit, *run) + run->note.every + run->note.every / 10;
+}
+
+/// How long after its due time running work without a period counts as late.
+duration slack_without_period(const unit_evidence& unit,
+                              const expectation& expected) {
+  if (expected.may_be_service() || !unit.success)
+    return max_duration;
+  auto last_length = unit.success->ended.value_or(store_time{})
+                     - unit.success->began.value_or(store_time{});
+  return std::max(
+    {most_lateness, expected.rerun.value_or(most_lateness),
+     expected.period.value_or(most_lateness),
+     10 * std::clamp(last_length, duration::zero(), max_duration)});
+}
+
 } // namespace
 
 expected_start expected_start_of(const unit_evidence& unit,
@@ -84,8 +113,12 @@ expected_start expected_start_of(const unit_evidence& unit,
   if (auto time = expected.scheduled)
     return {success.began >= time->due ? time->next : time->due,
             slack_of(expected, time->interval())};
-  return success.ended ? start_after_success(unit, expected)
-                       : start_without_success(unit, expected);
+  auto start = success.ended ? start_after_success(unit, expected)
+                             : start_without_success(unit, expected);
+  if (auto limit = limit_after_cancel(unit);
+      limit && start.at && *limit > *start.at + start.slack)
+    return {limit};
+  return start;
 }
 
 expectation expectation_of_member(const fleet::member& who,
@@ -158,21 +191,26 @@ duration slack_of(const expectation& expected, duration interval) {
     std::clamp(interval / 10, least_lateness, most_lateness));
 }
 
-duration slack_while_held(const unit_evidence& unit,
-                          const expectation& expected,
-                          const expected_start& start) {
-  if (expected.late_after)
-    return start.slack;
+expected_start start_while_held(const unit_evidence& unit,
+                                const expectation& expected,
+                                const expected_start& start) {
+  if (!is_limited_by_period(unit, expected))
+    return {start.at, expected.late_after
+                        ? start.slack
+                        : slack_without_period(unit, expected)};
   if (expected.scheduled)
-    return expected.scheduled->interval() + least_lateness;
-  if (expected.may_be_service() || !unit.success)
-    return max_duration;
-  auto last_length = unit.success->ended.value_or(store_time{})
-                     - unit.success->began.value_or(store_time{});
-  return std::max(
-    {most_lateness, expected.rerun.value_or(most_lateness),
-     expected.period.value_or(most_lateness),
-     10 * std::clamp(last_length, duration::zero(), max_duration)});
+    return {start.at, expected.scheduled->interval() + least_lateness};
+  if (keeps_giving_up(unit.runs))
+    return start;
+  const auto& run = unit.runs.front();
+  return {period_start_of(unit, run), run.note.every + least_lateness};
+}
+
+bool is_limited_by_period(const unit_evidence& unit,
+                          const expectation& expected) {
+  if (expected.scheduled)
+    return !expected.late_after;
+  return !unit.runs.empty() && unit.runs.front().note.every != duration::zero();
 }
 
 const history_entry* stopped_run(const unit_evidence& unit) {

@@ -59,10 +59,15 @@ success_time timely_success(const fleet::unit_report& unit, duration limit);
 /// runs every `interval`.
 duration slack_of(const expectation& expected, duration interval);
 
-/// How long after its due time a unit that is running counts as late.
-duration slack_while_held(const unit_evidence& unit,
-                          const expectation& expected,
-                          const expected_start& start);
+/// What takes the place of `start` while the unit is running.
+expected_start start_while_held(const unit_evidence& unit,
+                                const expectation& expected,
+                                const expected_start& start);
+
+/// Whether a schedule or `every` sets the limits of the unit's newest run, and
+/// no `late_after` overrides them.
+bool is_limited_by_period(const unit_evidence& unit,
+                          const expectation& expected);
 
 /// The last run, if it was stopped and nobody has resumed or cancelled it.
 const history_entry* stopped_run(const unit_evidence& unit);

@@ -2,6 +2,9 @@
 #include "leasehold/unit/repairs.hpp"
 
 #include "leasehold/schedule/due_text.hpp"
+#include "leasehold/unit/done.hpp"
+#include "leasehold/unit/ledger_repair.hpp"
+#include "leasehold/unit/untold_drops.hpp"
 
 namespace leasehold::internal {
 
@@ -10,6 +13,22 @@ bool has_open_run(const unit_past& past) {
     return false;
   return !past.last->ended || awaits_attempt(past.standing)
          || owes_tried_time(past.standing.due);
+}
+
+bool is_run_by_calls(const unit_past& past) {
+  const auto& last = past.last;
+  if (!past.ledger
+      || (last && (last->note.attempt != 0 || last->next || last->rerun)))
+    return false;
+  return !past.ledger->calendar.empty()
+         || !past.ledger->origin.calendar.empty();
+}
+
+bool has_open_call(const unit_past& past) {
+  if (!past.ledger)
+    return false;
+  auto time = past.ledger->unfinished_time();
+  return is_left_undone(past) || (time && time != past.ledger->cancelled);
 }
 
 standing standing_after_cancel(const unit_past& past) {
@@ -51,6 +70,23 @@ std::optional<standing> standing_after_reset(const unit_past& past,
   if (is_ahead)
     x.due.settled.clear();
   return x;
+}
+
+unit_ledger ledger_after_reset(unit_ledger x, const backend::row& record,
+                               const unit_past& past, store_time now) {
+  if (x.is_damaged())
+    x = rebuilt_ledger(std::move(x), history_of(record, now), now);
+  return without_future_times(std::move(x), past.standing.due, now);
+}
+
+bool needs_reset(const backend::row& record, const unit_past& past,
+                 store_time now) {
+  if (standing_after_reset(past, now))
+    return true;
+  const auto& ledger = past.ledger;
+  return ledger
+         && (ledger_after_reset(*ledger, record, past, now) != *ledger
+             || !untold_drops(shown_history_of(record, now), *ledger).empty());
 }
 
 bool shows_retirement(const backend::row& record, store_time now) {

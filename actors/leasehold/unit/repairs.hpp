@@ -12,6 +12,12 @@ namespace leasehold::internal {
 /// Whether a run is under way, or is to be continued or retried.
 bool has_open_run(const unit_past& past);
 
+/// Whether calls with `every` run the unit, and no pool has since.
+bool is_run_by_calls(const unit_past& past);
+
+/// For such a unit: whether a later call would take up its last run again.
+bool has_open_call(const unit_past& past);
+
 /// The standing after the open run is cancelled.
 standing standing_after_cancel(const unit_past& past);
 
@@ -21,6 +27,14 @@ bool has_settled_future(const due_times& x, store_time now);
 /// The standing after a reset; nothing if a reset would change nothing.
 std::optional<standing> standing_after_reset(const unit_past& past,
                                              store_time now);
+
+/// The ledger `x` of `record` after a reset.
+unit_ledger ledger_after_reset(unit_ledger x, const backend::row& record,
+                               const unit_past& past, store_time now);
+
+/// Whether a reset would change the standing or the ledger, or end a warning.
+bool needs_reset(const backend::row& record, const unit_past& past,
+                 store_time now);
 
 /// Whether the unit is retired. If a dry run of an earlier version has crashed
 /// since, only its history says so.

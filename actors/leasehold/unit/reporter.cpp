@@ -13,6 +13,7 @@
 #include "leasehold/unit/lateness.hpp"
 #include "leasehold/unit/past.hpp"
 #include "leasehold/unit/removal.hpp"
+#include "leasehold/unit/untold_drops.hpp"
 
 #include <algorithm>
 #include <functional>
@@ -253,6 +254,11 @@ void unit_reporter::decide(unit_evidence unit, const list_status& listed,
      .is_paused = pause_of(all_, report.work_id) != nullptr,
      .before_idle = before_idle},
     report);
+  if (report.is_removed || report.condition == fleet::unit_condition::retired)
+    return;
+  for (auto time : untold_drops(unit.runs, unit.ledger))
+    report.dropped_us.push_back(to_us(time));
+  report.has_damaged_times = unit.ledger.is_damaged();
 }
 
 fleet::unit_report unit_reporter::judge(backend::row record,
@@ -267,6 +273,7 @@ fleet::unit_report unit_reporter::judge(backend::row record,
   fleet::unit_report result{record.work_id};
   result.runs = runs_of(record, now_us);
   unit_evidence unit{to_entries(result.runs), past.standing};
+  unit.ledger = std::move(past.ledger).value_or(unit_ledger{});
   result.pool = past.pool;
   if (auto pause = past.standing.counts.pause; pause && past.failed)
     result.retry_us = to_us(*past.failed + *pause);

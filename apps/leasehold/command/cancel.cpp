@@ -71,11 +71,11 @@ void add_cancel(CLI::App& app, globals& flags, chosen& run) {
 
 Stops the current run with its usual grace period, or ends its retries. Its due
 time is given up without on-failure, and the next one runs as usual. The
-checkpoint stays, so trigger can finish the run later.
+checkpoint stays, so trigger or run --due can finish the run later.
 
-This is for pools with a schedule or only-triggered. Other work would start
-again, so use pause. Exits 1 if there is no run to cancel, and 75 if the run has
-not stopped in time.)");
+This is for pools with a schedule or only-triggered, and for work that runs with
+--every. Other work would start again, so use pause. Exits 1 if there is no run
+to cancel, and 75 if the run has not stopped in time.)");
   auto& options = set_action(*cmd, flags, run, cancel_unit);
   cmd->add_option("work", options.request.work_id, "The work ID")->required();
   cmd->add_option("--reason", options.request.reason,

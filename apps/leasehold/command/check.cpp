@@ -11,6 +11,7 @@
 #include "leasehold/support/threads.hpp"
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/runs.hpp"
+#include "leasehold/text/warnings.hpp"
 #include "leasehold/transfer/moving_store.hpp"
 #include "leasehold/unit/absent_units.hpp"
 #include "leasehold/unit/lateness.hpp"
@@ -101,6 +102,12 @@ public:
     if (auto pos = conflicts_->find(x.pool); pos != conflicts_->end()) {
       code = std::max(code, plugin_warning);
       text += "; " + pos->second;
+    }
+    if (x.holds_back_times)
+      text += "; to give it up, run: " + unit_command("cancel", x.work_id);
+    if (x.has_warning()) {
+      code = std::max(code, plugin_warning);
+      text += "; " + warning_text(x, all);
     }
     removed_ += x.is_removed ? 1 : 0;
     auto has_no_members
@@ -536,7 +543,8 @@ Without them, a unit is CRITICAL if it is quarantined, failing, uncovered or
 late, and a WARNING if it is paused. Either way it is CRITICAL from its last
 attempt until a success. It is a WARNING if members disagree about its schedule,
 one of them fails what others complete, or one reports a problem such as a
-failing work.command.
+failing work.command. It is also a WARNING if the checkpoint of a run that was
+stopped or crashed has been discarded, or if its list of due times is damaged.
 
 With any of its shards, a type of entities is checked too. It is CRITICAL if
 alarms are overdue, or if callers report that a holder fails their requests.

@@ -6,6 +6,7 @@
 #include "leasehold/support/format.hpp"
 #include "leasehold/transfer/export_line.hpp"
 #include "leasehold/transfer/moving_store.hpp"
+#include "leasehold/unit/ledger.hpp"
 
 #include <fcntl.h>
 #include <unistd.h>
@@ -114,6 +115,18 @@ private:
     return !page.records.empty();
   }
 
+  /// A copy keeps the other records safe, but a move could not be finished.
+  void report_damaged_times() const {
+    auto text = formatted("the list of due times of {} is damaged, so import "
+                          "would refuse it; {}run `{}`, and export again",
+                          internal::printable(last_id_),
+                          is_move_ ? "unseal the store, " : "",
+                          unit_command("reset", last_id_));
+    if (is_move_)
+      fail(exit_code::bad_data, text);
+    print_diagnostic(text);
+  }
+
   void write_record(internal::named_record x, std::int64_t now_us) try {
     last_id_ = x.work_id;
     // A copy is another store.
@@ -123,6 +136,8 @@ private:
     if (is_held && is_move_)
       refuse_held(internal::printable(x.rec.holder_id) + " holds "
                   + internal::printable(last_id_));
+    if (internal::decode_ledger(x.rec.standing).is_damaged())
+      report_damaged_times();
     ++end_.records;
     end_.last_token = std::max(end_.last_token, x.rec.number);
     write_export_line(text_, exported_record{std::move(x), is_held});

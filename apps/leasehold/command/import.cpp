@@ -148,6 +148,9 @@ int import_store(const globals& flags, const import_options& options) {
       else
         tell_imported(flags, source, head.is_move, records, target.report());
     });
+  } catch (const damaged_record& e) {
+    print_diagnostic(formatted("{}, line {}: {}", name,
+                               reader ? reader->line() : 0, e.what()));
   } catch (const internal::invalid_input& e) {
     print_diagnostic(formatted(
       "{}, line {}: {}; import needs the whole output of `leasehold export`",

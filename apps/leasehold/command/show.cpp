@@ -10,6 +10,7 @@
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/records.hpp"
 #include "leasehold/text/runs.hpp"
+#include "leasehold/text/warnings.hpp"
 #include "leasehold/unit/reporter.hpp"
 
 namespace leasehold::app {
@@ -40,6 +41,8 @@ void print_details(const backend::row& x, const fleet::unit_report& unit,
   line("state", to_text(state_cell(state_of(unit, now_us), on), on));
   if (internal::is_trouble(unit.condition))
     line("problem", on_one_line(condition_text(unit, view)));
+  if (unit.has_warning())
+    line("warning", on_one_line(warning_text(unit, view)));
   auto is_running = !unit.runs.empty() && unit.runs.front().ended_us == 0;
   if (auto* run = is_running ? &unit.runs.front() : trouble_run(unit);
       run != nullptr && run->note.due_us != 0)
@@ -47,6 +50,8 @@ void print_details(const backend::row& x, const fleet::unit_report& unit,
          internal::due_text(run->note.due_us));
   if (auto times = schedule_of(view, unit.pool); !times.empty())
     line("schedule", on_one_line(times));
+  if (auto wait = wait_of(view, unit.pool); !wait.empty())
+    line("its pool", on_one_line(wait));
   if (unit.standing.failures != 0)
     line("failures", formatted("{} in a row", unit.standing.failures));
   if (unit.standing.owed_us != 0 && unit.due_us != 0)

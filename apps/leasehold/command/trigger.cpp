@@ -219,11 +219,11 @@ running already, no second run starts. For an entity, write TYPE:ID or --prefix
 TYPE: to have failing alarms tried now.
 
 Exits 0 once it has started, 75 if no member started it in time, 80 if it is
-paused, and 77 if it has succeeded for the time in --due. With --wait: 0 for a
-success, the command's exit code or 128 + signal for a failure, 124 after a
-timeout, 79 if its holder crashed, and 80 or 81 if it was stopped. Of several
-units, the first that did not start decides, or else the first without a
-success.)");
+paused, and 77 if it has succeeded for the time in --due and --again is not set.
+With --wait: 0 for a success, the command's exit code or 128 + signal for a
+failure, 124 after a timeout, 79 if its holder crashed, and 80 or 81 if it was
+stopped. Of several units, the first that did not start decides, or else the
+first without a success.)");
   auto& options = set_action(*cmd, flags, run, trigger_units);
   auto& request = options.request;
   add_unit_choice(*cmd, request);
@@ -235,6 +235,11 @@ success.)");
   cmd
     ->add_flag("--discard", request.discards,
                "Discard the unfinished checkpoint of another due time")
+    ->needs(due);
+  cmd
+    ->add_flag("--again", request.again,
+               "Run that time even if it has succeeded, is forgotten, or its "
+               "checkpoint was discarded")
     ->needs(due);
   cmd
     ->add_option("--start-within", options.start_within,
@@ -252,8 +257,10 @@ void add_reset(CLI::App& app, globals& flags, chosen& run) {
   leasehold reset migration --retired
 
 Ends a backoff or a quarantine; the unit runs when it is due. To run it now, use
-trigger. Also forgets due times that were run early because the store's clock
-was ahead. The checkpoint stays. Exits 75 while the unit is running.)");
+trigger. Also forgets due times that were run early because a clock was ahead,
+rebuilds a damaged list of due times from the history, and ends check's warning
+of a discarded checkpoint. The checkpoint stays. Exits 75 while the unit is
+running.)");
   auto& request = set_action(*cmd, flags, run, reset_units);
   add_unit_choice(*cmd, request);
   cmd->add_option("--reason", request.reason, "Why; shown in the history");

@@ -10,6 +10,7 @@
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/remedy.hpp"
 #include "leasehold/text/runs.hpp"
+#include "leasehold/text/warnings.hpp"
 #include "leasehold/unit/reporter.hpp"
 
 #include <algorithm>
@@ -170,6 +171,21 @@ private:
                   run != nullptr ? error_of(*run) : "");
   }
 
+  html unit_warnings(const unit_refs& units) const {
+    html rows;
+    std::size_t count = 0;
+    for (const auto* x : units)
+      if (x->has_warning() && ++count <= troubles_shown)
+        rows += item(badge("warning", tone::attention),
+                     unit_link(*x) + " · "
+                       + warning_text(unpacked(*x, now_us_), all_.fleet));
+    if (count > troubles_shown)
+      rows += markup("<div class=note>and {} more, which <code>leasehold "
+                     "list</code> shows</div>",
+                     count - troubles_shown);
+    return rows;
+  }
+
   html past_trouble_of(const run_record& run) const {
     return due_of(run) + run_text(run, now_us_) + error_of(run);
   }
@@ -199,7 +215,7 @@ private:
     auto rows
       = items(std::move(groups), troubles_shown,
               [this](auto& x) { return trouble_of(unpacked(x, now_us_)); })
-        + missing_members();
+        + unit_warnings(units) + missing_members();
     for (auto& [pool, text] : schedule_conflicts(all_.fleet))
       rows += item(badge("schedule", tone::attention), text);
     auto& wishes = all_.fleet.wishes;

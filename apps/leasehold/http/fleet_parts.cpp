@@ -62,6 +62,9 @@ html fleet_badge(const fleet_snapshot& x) {
       || !failing_members(all.fleet).empty()
       || !schedule_conflicts(all.fleet).empty())
     return badge("members need attention", tone::attention);
+  if (auto count
+      = std::ranges::count_if(all.units, &fleet::unit_report::has_warning))
+    return badge(counted(count, "warning"), tone::attention);
   if (auto count = std::ranges::count(all.units, fleet::unit_condition::paused,
                                       &fleet::unit_report::condition))
     return badge(formatted("{} paused", count), tone::attention);

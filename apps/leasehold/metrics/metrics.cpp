@@ -205,6 +205,15 @@ void add_fleet(families& to, const fleet::overview& all) {
                           "Problems that keep members from their work.");
   for (auto [pool, count] : by_pool)
     add(problems, count, {{"pool", std::string{pool}}});
+  std::map<std::string_view, double> warned{{"", 0}};
+  for (auto& x : all.units)
+    if (x.has_warning())
+      ++warned[x.pool];
+  auto& warnings
+    = family(to, "leasehold_fleet_warnings",
+             "Units with a dropped checkpoint, or with damaged due times.");
+  for (auto [pool, count] : warned)
+    add(warnings, count, {{"pool", std::string{pool}}});
   add_shards(to, all);
   add_entity_types(to, all);
 }

@@ -120,7 +120,8 @@ private:
   bool has_room_for(const fleet::unit_report& x) {
     if (!is_past_first_rows)
       return true;
-    auto needs_look = x.condition <= fleet::unit_condition::paused;
+    auto needs_look
+      = x.condition <= fleet::unit_condition::paused || x.has_warning();
     auto is_in_use
       = x.condition == fleet::unit_condition::running
         || reporter_.named().contains(x.work_id)
@@ -131,8 +132,8 @@ private:
   }
 
   void add(fleet::unit_report x) {
-    // The metrics show the load of each shard.
-    if ((only_counts_ && !x.shard) || !has_room_for(x))
+    // The metrics show the load of each shard, and count warnings.
+    if ((only_counts_ && !x.shard && !x.has_warning()) || !has_room_for(x))
       return omit(x, left_out);
     if (!x.record && ++without_record_ > most_overview_rows)
       return omit(x, never_run);

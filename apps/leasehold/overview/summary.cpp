@@ -9,6 +9,7 @@
 #include "leasehold/text/records.hpp"
 #include "leasehold/text/remedy.hpp"
 #include "leasehold/text/runs.hpp"
+#include "leasehold/text/warnings.hpp"
 
 #include <algorithm>
 #include <map>
@@ -104,12 +105,16 @@ std::vector<std::pair<std::string_view, std::string>>
 facts_of(const fleet::unit_report& x, const fleet::view& all) {
   std::vector<std::pair<std::string_view, std::string>> result;
   auto now_us = all.now_us;
+  if (x.has_warning())
+    result.emplace_back("warning", warning_text(x, all));
   if (auto remedy = remedy_of(x, all); !remedy.empty())
     result.emplace_back("remedy", remedy);
   if (!x.pool.empty())
     result.emplace_back("pool", x.pool);
   if (auto times = schedule_of(all, x.pool); !times.empty())
     result.emplace_back("schedule", schedule_text(times, now_us));
+  if (auto wait = wait_of(all, x.pool); !wait.empty())
+    result.emplace_back("its pool", wait);
   if (x.record) {
     result.emplace_back("lease", describe_lease(*x.record, now_us));
     if (has_readers(x))

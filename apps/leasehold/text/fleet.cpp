@@ -7,6 +7,7 @@
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/records.hpp"
 #include "leasehold/text/runs.hpp"
+#include "leasehold/text/warnings.hpp"
 
 namespace leasehold::app {
 
@@ -42,6 +43,13 @@ std::string schedule_text(const std::string& schedule, std::int64_t now_us) {
 std::string schedule_of(const fleet::view& all, const std::string& pool) {
   auto pos = std::ranges::find(all.members, pool, &fleet::member::pool);
   return pool.empty() || pos == all.members.end() ? "" : pos->schedule;
+}
+
+std::string wait_of(const fleet::view& all, const std::string& pool) {
+  auto pos = std::ranges::find_if(all.members, [&pool](const fleet::member& x) {
+    return x.pool == pool && !x.waiting.empty();
+  });
+  return pool.empty() || pos == all.members.end() ? "" : pos->waiting;
 }
 
 std::map<std::string, std::string> schedule_conflicts(const fleet::view& all) {
@@ -172,6 +180,8 @@ ordered_json to_json(const std::vector<fleet::member>& all) {
     item["stopping"] = x.stopping;
     item["failing"] = x.own_failures != 0;
     item["schedule"] = text_or_null(x.schedule);
+    item["after"] = text_or_null(x.after);
+    item["waiting"] = text_or_null(x.waiting);
     item["started_at"] = internal::rfc3339(x.started_us);
     auto& problems = item["problems"] = ordered_json::array();
     for (auto& each : x.problems)
@@ -205,6 +215,11 @@ void write_fields(document_writer& out, const fleet::unit_report& x,
   out.flag("removed", x.is_removed);
   out.number("failures", x.standing.failures);
   out.time_or_null("retry_at", x.retry_us);
+  out.text_or_null("warning", warning_text(x, all));
+  out.begin_list("dropped");
+  for (auto due_us : x.dropped_us)
+    out.time({}, due_us);
+  out.end();
   write_progress(out, x.progress);
   object_or_null("last_run", last, [&](const run_record& run) {
     write_fields(out, x.work_id, run, all.now_us);

@@ -30,6 +30,10 @@ std::string schedule_text(const std::string& schedule, std::int64_t now_us);
 /// empty.
 std::string schedule_of(const fleet::view& all, const std::string& pool);
 
+/// What a running pool waits for, as in "waits for pool ...". Empty if it
+/// follows no other pool, or need not wait.
+std::string wait_of(const fleet::view& all, const std::string& pool);
+
 /// For each pool whose members disagree about the schedule, a text that says
 /// how.
 std::map<std::string, std::string> schedule_conflicts(const fleet::view& all);

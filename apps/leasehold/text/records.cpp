@@ -71,7 +71,8 @@ cell note_cell(const fleet::unit_report& x, const fleet::view& all) {
     text = to_string(x.condition) + ": " + on_one_line(brief_text(x, all));
   else if (x.condition == fleet::unit_condition::uncovered)
     text = "nobody works on it";
-  else if (internal::is_trouble(x.condition))
+  else if (internal::is_trouble(x.condition)
+           || (x.has_warning() && text.empty()))
     text = on_one_line(brief_text(x, all));
   return {text, text.empty() ? tone::plain : tone::attention};
 }

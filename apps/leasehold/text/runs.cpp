@@ -9,6 +9,7 @@
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/quantity.hpp"
 #include "leasehold/text/remedy.hpp"
+#include "leasehold/text/warnings.hpp"
 #include "leasehold/unit/lateness.hpp"
 #include "leasehold/unit/reporter.hpp"
 
@@ -27,15 +28,18 @@ std::string time_span(std::int64_t from_us, std::int64_t to_us) {
     duration{std::max<std::int64_t>(to_us - from_us, 0)});
 }
 
-/// Formats a due time from the note `x` as `local_time` does. Without a
-/// schedule, midnight in UTC stands for a date, which is the same in every
-/// zone.
+/// Whether a due time from the note `x` stands for a date, which is the same in
+/// every zone. Without a schedule, midnight in UTC does.
+bool is_date_in(const run_note& x, std::int64_t time_us) {
+  return internal::is_midnight(time_us) && x.next_us == 0
+         && (!x.standing || x.standing->owed_us == 0);
+}
+
+/// Formats a due time from the note `x` as `local_time` does, or as a date.
 std::string night_text(const run_note& x, std::int64_t time_us,
                        const char* format = "%Y-%m-%d %H:%M") {
-  auto is_date = internal::is_midnight(time_us) && x.next_us == 0
-                 && (!x.standing || x.standing->owed_us == 0);
-  return is_date ? internal::rfc3339(time_us).substr(0, 10)
-                 : local_time(time_us, format);
+  return is_date_in(x, time_us) ? internal::rfc3339(time_us).substr(0, 10)
+                                : local_time(time_us, format);
 }
 
 std::string failing_text(const fleet::unit_report& x, const fleet::view& all) {
@@ -47,15 +51,47 @@ std::string failing_text(const fleet::unit_report& x, const fleet::view& all) {
   if (auto next_us = std::max(x.retry_us, x.due_us);
       next_us > now_us + 1'000'000 && has_running_pool(x, all))
     text += "; next run in " + time_span(now_us, next_us);
+  if (x.holds_back_times)
+    text += "; later times wait until this one succeeds or is cancelled";
   return text;
 }
 
+/// Names the times that nobody ran; empty if there are none. One that was given
+/// up counts as the first of `skipped`, but has had a run.
 std::string skipped_text(const run_note& x) {
-  auto first = local_time(x.skipped_us, "%Y-%m-%d %H:%M");
-  return x.skipped == 1
-           ? "the run due at " + first
-           : formatted("{}{} runs due since {}",
-                       x.skipped >= 100 ? "at least " : "", x.skipped, first);
+  const auto* at_least = x.skipped >= 100 ? "at least " : "";
+  if (x.given_up_us != 0)
+    return x.skipped <= 1 ? ""
+           : x.skipped == 2
+             ? "the run after it"
+             : formatted("{}{} runs after it", at_least, x.skipped - 1);
+  if (x.skipped == 0)
+    return {};
+  auto first = night_text(x, x.skipped_us);
+  if (x.skipped > 1)
+    return formatted("{}{} runs due since {}", at_least, x.skipped, first);
+  return (is_date_in(x, x.skipped_us) ? "the run for " : "the run due at ")
+         + first;
+}
+
+/// What a run or a mark has left of earlier due times.
+std::vector<std::string> earlier_times_of(const run_record& x) {
+  const auto& note = x.note;
+  std::vector<std::string> parts;
+  auto discarded_us = internal::is_mark(x.ending) ? 0 : note.discarded_us;
+  auto is_one_run = discarded_us == note.given_up_us;
+  if (discarded_us != 0)
+    parts.push_back("discarded the checkpoint of "
+                    + night_text(note, discarded_us)
+                    + (is_one_run ? ", and gave up that run" : ""));
+  if (note.given_up_us != 0 && !is_one_run)
+    parts.push_back("gave up the unfinished run for "
+                    + night_text(note, note.given_up_us));
+  // Only the run of a pool does the work of the times before it.
+  auto stands_for = note.next_us != 0 && x.ending != run_ending::skipped;
+  if (auto text = skipped_text(note); !text.empty())
+    parts.push_back((stands_for ? "also stands for " : "skipped ") + text);
+  return parts;
 }
 
 std::string uncovered_text(const fleet::unit_report& x, std::int64_t now_us) {
@@ -70,7 +106,8 @@ std::string overdue_stop_text(const fleet::unit_report& x) {
            "its process ends";
 }
 
-std::string late_text(const fleet::unit_report& x, std::int64_t now_us) {
+std::string late_text(const fleet::unit_report& x, const fleet::view& all) {
+  auto now_us = all.now_us;
   if (x.is_stuck())
     return overdue_stop_text(x);
   if (x.is_misdated)
@@ -79,6 +116,10 @@ std::string late_text(const fleet::unit_report& x, std::int64_t now_us) {
              std::max(x.record ? x.record->updated_us : 0, x.success_us()),
              now_us)
            + ", so the store's clock was ahead or is behind";
+  if (x.longest_run != duration::zero())
+    return "seems to hang; it has been running for over an hour, and over ten "
+           "times as long as its longest whole run, which took "
+           + internal::approximate(x.longest_run);
   if (auto run
       = std::ranges::find(x.runs, run_ending::skipped, &run_record::ending);
       x.has_skipped && run != x.runs.end())
@@ -86,8 +127,10 @@ std::string late_text(const fleet::unit_report& x, std::int64_t now_us) {
   auto is_running = !x.runs.empty() && x.runs.front().ended_us == 0;
   auto success = std::ranges::find_if(x.runs, is_success, &run_record::ending);
   auto night = success == x.runs.end() ? "" : due_time_text(*success);
+  auto wait = wait_of(all, x.pool);
   return formatted("was due {}, and {}; {}{}", time_ago(x.due_us, now_us),
                    is_running       ? "is still running"
+                   : !wait.empty()  ? wait
                    : x.awaits_place ? "waits for a place in its semaphore"
                                     : "nobody works on it",
                    x.success_us() == 0 ? "it has never succeeded"
@@ -100,6 +143,12 @@ std::string exit_code_text(const run_note& x) {
   return x.exit_code     ? std::to_string(*x.exit_code)
          : x.signal != 0 ? "signal " + std::to_string(x.signal)
                          : "-";
+}
+
+std::string operator_text(const run_note& x) {
+  return x.by.empty()
+           ? x.reason
+           : "by " + x.by + (x.reason.empty() ? "" : ": ") + x.reason;
 }
 
 std::string ending_reason(const run_record& x) {
@@ -122,12 +171,11 @@ std::string ending_reason(const run_record& x) {
         return "it was no longer on the list of its pool";
       [[fallthrough]];
     case run_ending::broken:
-    case run_ending::reset:
     case run_ending::cancelled:
-      return note.by.empty()
-               ? note.reason
-               : "by " + note.by + (note.reason.empty() ? "" : ": ")
-                   + note.reason;
+      return operator_text(note);
+    case run_ending::reset:
+      return operator_text(note)
+             + (note.detail.empty() ? "" : "; " + note.detail);
     case run_ending::corrected:
       return "the checkpoint was replaced by " + note.by
              + (note.reason.empty() ? "" : ": " + note.reason)
@@ -148,7 +196,10 @@ std::string last_run_remark(const fleet::unit_report& x) {
   auto& last = x.runs.front();
   if (last.ending == run_ending::cancelled)
     return "; its last run was cancelled " + why_text(last);
-  return last.note.skipped == 0 ? "" : "; its last run " + why_text(last);
+  // A warning says more of a time that was dropped.
+  return last.note.skipped == 0 || !x.dropped_us.empty()
+           ? ""
+           : "; its last run " + why_text(last);
 }
 
 /// Whether nothing says when the unit is due, so that its `due_us` is only the
@@ -178,8 +229,10 @@ std::string text_by_condition(const fleet::unit_report& x,
     case unit_condition::uncovered:
       return uncovered_text(x, now_us);
     case unit_condition::late:
-      return late_text(x, now_us);
+      return late_text(x, all);
     case unit_condition::idle:
+      if (auto wait = wait_of(all, x.pool); !wait.empty() && x.due_us <= now_us)
+        return wait;
       if (x.awaits_place)
         return "waits for a place in its semaphore";
       if (x.due_us <= now_us)
@@ -240,17 +293,12 @@ cell marked_cell(std::string text, tone color, const canvas& on) {
 }
 
 std::string why_text(const run_record& x) {
-  auto text = ending_reason(x);
-  if (x.note.discarded_us != 0 && !internal::is_mark(x.ending))
-    text += (text.empty() ? "" : "; ")
-            + ("discarded the checkpoint of "
-               + night_text(x.note, x.note.discarded_us));
-  if (x.note.skipped == 0)
-    return text;
-  if (x.ending == run_ending::skipped)
-    return "skipped " + skipped_text(x.note) + ": " + text;
-  return text + (text.empty() ? "" : "; ") + "also stands for "
-         + skipped_text(x.note);
+  auto reason = ending_reason(x);
+  auto earlier = internal::join(earlier_times_of(x), "; ");
+  if (reason.empty() || earlier.empty())
+    return reason + earlier;
+  return x.ending == run_ending::skipped ? earlier + ": " + reason
+                                         : reason + "; " + earlier;
 }
 
 std::string quoted_lines(const std::string& output) {
@@ -334,7 +382,10 @@ std::string brief_text(const fleet::unit_report& x, const fleet::view& all) {
     return why_text(*run);
   if (x.condition == unit_condition::late && x.is_stuck())
     return "its stop is overdue";
-  if (x.condition == unit_condition::late && !x.has_skipped && !x.is_misdated)
+  if (x.has_warning() && x.condition > unit_condition::paused)
+    return brief_warning(x);
+  if (x.condition == unit_condition::late && !x.has_skipped && !x.is_misdated
+      && x.longest_run == duration::zero())
     return "due " + time_ago(x.due_us, all.now_us);
   auto* pause = pause_of(all, x.work_id);
   if (x.condition == unit_condition::paused && pause != nullptr
@@ -428,6 +479,8 @@ void write_fields(document_writer& out, const std::string& work_id,
   out.time_or_null("due_at", x.note.due_us);
   out.number("attempt", x.note.attempt, x.note.attempt != 0);
   out.number("skipped", x.note.skipped);
+  out.time_or_null("skipped_since", x.note.skipped_us);
+  out.time_or_null("given_up", x.note.given_up_us);
   out.time_or_null("discarded", x.note.discarded_us);
   out.text_or_null("stderr", x.note.output);
   write_progress(out, x.note.progress);

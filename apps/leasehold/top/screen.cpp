@@ -101,6 +101,7 @@ void screen::select() {
   units_ = find_units(*seen_.all, filter_);
   std::erase_if(units_, [this](auto* x) {
     return only_trouble_ && x->condition > fleet::unit_condition::paused
+           && !x->has_warning()
            && past_failure(*x, seen_.all->fleet.now_us) == nullptr;
   });
   std::string_view order = sort_orders.at(order_);

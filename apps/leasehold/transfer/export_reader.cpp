@@ -2,6 +2,8 @@
 #include "leasehold/transfer/export_reader.hpp"
 
 #include "leasehold/support/format.hpp"
+#include "leasehold/text/escape.hpp"
+#include "leasehold/unit/ledger.hpp"
 
 namespace leasehold::app {
 
@@ -63,6 +65,14 @@ std::optional<exported_record> export_reader::next() {
       throw internal::invalid_input{
         formatted("work ID {} is repeated or out of order",
                   internal::printable(x->work_id))};
+    if (internal::decode_ledger(x->rec.standing).is_damaged())
+      throw damaged_record{formatted(
+        "the standing of {}, its list of due times, is damaged, so that every "
+        "later time would be refused; run `{}` on the old store, and export "
+        "that again; if it is gone, remove \"standing\" and \"check\" from "
+        "this "
+        "line",
+        internal::printable(x->work_id), unit_command("reset", x->work_id))};
     last_id_ = x->work_id;
     ++end_.records;
     end_.last_token = std::max(end_.last_token, x->rec.number);

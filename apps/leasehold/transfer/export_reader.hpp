@@ -1,10 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/input/invalid_input.hpp"
 #include "leasehold/input/text_file.hpp"
 #include "leasehold/transfer/export_line.hpp"
 
 namespace leasehold::app {
+
+/// A record is as it was exported, but must be repaired in its old store.
+struct damaged_record : internal::invalid_input {
+  using invalid_input::invalid_input;
+};
 
 /// Reads an export from a descriptor, and checks that it is whole. Errors are
 /// `internal::invalid_input`, or std::system_error.

@@ -202,13 +202,11 @@ class Repairs(Tour, worlds.ProgramTest):
         reader.until_succeeds("[ $(leasehold members -o json | grep -c "
                               "holder_id) = 2 ]")
         self.assertIn("row 3 has no address", reader.through("history"))
-        self.assertIn("invoice 5 for", reader.through("--again"))
+        self.assertIn("succeeded", reader.through("--again"))
         reader.finish()
         log = self.world.read("nights.log").decode()
         rows = re.findall(r"invoice (\d) for", log)
-        self.assertEqual("".join(rows), "1245" + "12345" * 3)
-        # The last report may have been stopped with its pool.
-        self.assertGreaterEqual(len(set(re.findall("report for .*", log))), 3)
+        self.assertEqual("".join(rows), "1245" + "12345" * 2)
 
 
 class Observe(Tour, worlds.ProgramTest):

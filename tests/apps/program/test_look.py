@@ -18,7 +18,7 @@ FIELDS = {"work_id", "state", "holder_id", "last_holder_id", "token",
           "exit_reason", "last_success_began_at", "last_success_ended_at",
           "pause", "handover", "began_at", "ended_at", "duration_seconds",
           "condition", "due_at", "late", "progress", "last_run", "failures",
-          "retry_at", "removed"}
+          "retry_at", "removed", "warning", "dropped"}
 
 
 class Look(worlds.ProgramTest):

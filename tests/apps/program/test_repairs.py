@@ -93,7 +93,11 @@ class Repairs(fleets.FleetTest):
         os.remove(self.world.path("slow"))
         self.call("trigger", "w", "--due", night(3), "--discard", "--wait")
         self.assertEqual(self.last_run(), night(3))
-        self.assertEqual(len(self.world.lines("runs")), 4)
+        self.assertIn("trigger --again", self.call(
+            "trigger", "w", "--due", night(1), code=77).err)
+        self.call("trigger", "w", "--due", night(1), "--again", "--wait")
+        self.assertEqual(self.last_run(), night(1))
+        self.assertEqual(len(self.world.lines("runs")), 5)
         self.assertEqual(self.world.read("alerts"), b"\n")
         runs = self.document("history", "w")["runs"]
         self.assertIn("cancelled", [x["ending"] for x in runs])
