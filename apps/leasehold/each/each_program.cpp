@@ -35,6 +35,10 @@ namespace leasehold::app {
 
 namespace {
 
+/// How long a wait for a line of an earlier time lasts before its record is
+/// read again. Its holder may have gone on to the next time without a gap.
+constexpr duration earlier_line_wait = std::chrono::seconds{2};
+
 /// A line runs for the time that the batch names. It is never late, since it
 /// may leave the input.
 internal::run_spec spec_of_line(const run_settings& batch,
@@ -287,11 +291,25 @@ private:
   void work_on(line_round& round) {
     if (!round.is_counted)
       return count(round);
-    for (auto* queue : {&round.untried, &round.held})
-      for (; round.counts.running < jobs_ && !queue->empty();
-           queue->pop_front())
-        call(round, queue->front(), queue == &round.held);
+    auto take_from = [this, &round](auto& queue, bool waits) {
+      for (; round.counts.running < jobs_ && !queue.empty(); queue.pop_front())
+        call(round, queue.front(), waits);
+    };
+    take_from(round.untried, false);
+    if (!round.doubts_held)
+      take_from(round.held, true);
+    else if (round.untried.empty())
+      check_held(round);
     round.counts.elsewhere = round.held.size();
+  }
+
+  void check_held(line_round& round) {
+    search(round, {round.held.begin(), round.held.end()},
+           [&round](const work_id_set& done) {
+             round.counts.done += std::erase_if(
+               round.held, [&done](auto& id) { return done.contains(id); });
+             round.doubts_held = false;
+           });
   }
 
   void call(line_round& round, const std::string& work_id, bool waits) {
@@ -299,6 +317,8 @@ private:
     ++round.counts.running;
     auto spec = std::make_shared<internal::run_spec>(
       spec_of_line(settings_, round.due, waits));
+    if (waits && round.is_earlier)
+      spec->wait.timeout = earlier_line_wait;
     spec->spell
       = std::bind_front(&each_program::spell, this, work_id, round.due);
     post_anon(runner_, internal::run_once{work_id, std::move(spec)});
@@ -338,8 +358,11 @@ private:
       // The line is neither done nor failed.
     } else if (!has_begun && got.code == ec::store_failed) {
       store_failure_ = internal::to_failure(got);
-    } else if (got.code == ec::lease_held || got.code == ec::handover) {
+    } else if (got.code == ec::lease_held || got.code == ec::handover
+               || (!has_begun && round.is_earlier
+                   && got.code == ec::deadline_exceeded)) {
       round.held.push_back(work_id);
+      round.doubts_held = round.is_earlier;
     } else if (!has_begun && is_outage(got.code) && !is_ending()) {
       call(round, work_id, true);
     } else {

@@ -38,6 +38,8 @@ struct line_round {
   bool is_counted = false;
   /// Whether those that have failed here were looked up again at the end.
   bool is_recounted = false;
+  /// A line in `held` may be done, and held for a later time.
+  bool doubts_held = false;
 
   std::deque<std::string> untried = {};
   std::deque<std::string> held = {};

@@ -412,6 +412,22 @@ class Each(InMarch):
             self.finish(process, name, 0)
         self.assertEqual(self.take_done(), "01a 01b 02b 02a 03b 03a")
 
+    def test_a_line_that_is_done_is_not_awaited_while_it_runs_again(self):
+        self.set_clock(1)
+        self.batch("ab", *ALL)
+        self.set_clock(3)
+        slow = [self.world.write(f"slow-{x}", "") for x in ("02a", "03b")]
+        batch = self.start_each("abc", *ALL)
+        self.await_waiting("02a")
+        self.call("run", "b/b", "--due=2027-03-01T17:00Z", "--", "true")
+        other = self.launch("x", "run", "b/b", *NIGHTLY, "--", self.job, "b")
+        self.await_waiting("03b")
+        os.remove(slow[0])
+        wait_for(lambda: "03c" in self.world.lines("done"), 10, "03c")
+        os.remove(slow[1])
+        self.finish(other, "x", 0)
+        self.finish(batch, "said", 0)
+
     # contract 616
     def test_a_machine_with_other_lines_does_not_wait_for_the_holder(self):
         self.set_clock(1)
