@@ -110,6 +110,13 @@ add_simulation(nights.late_timer simulate --scene nights --seeds 873507841-87350
 add_simulation(fleet.cut_short simulate --scene fleet --seeds 270104524-270104524)
 # Here a lease is granted before the due time, and its holder hears of it after.
 add_simulation(fleet.late_grant simulate --scene fleet --seeds 270204280-270204280)
+# In these, a holder dies just after it has cleared a checkpoint, a checkpoint of
+# a former zone is dropped, a date has succeeded in a former zone, a repeat by
+# hand outlasts its zone, a start is given back after its note, a job returns
+# from cron to its pool, and a zone changes in mid-run.
+foreach(seed 74 76 95 85 217 241 354)
+  add_simulation(calendar.seed_${seed} simulate --scene calendar --seeds ${seed})
+endforeach()
 add_simulation(short simulate --seeds 521-540)
 add_simulation(same_seed_same_run simulate --seeds 501-520 --times 2)
 add_simulation(planted_bugs simulate_bugs --seeds 1-1000 --bug all)

@@ -134,6 +134,11 @@ public:
   /// the machine that it runs on.
   std::size_t join(std::size_t place, std::string name, on_freed hears);
 
+  /// The number that the next process gets.
+  std::size_t joined() const {
+    return members_.size();
+  }
+
   /// It is dead: nobody answers it any more.
   void leave(std::size_t who);
 

@@ -234,8 +234,8 @@ BUGS = {
         "if (!BUG && is_dropped(past, due))"),
     "all_takes_the_latest": (
         "actors/leasehold/unit/which_night.cpp",
-        "due = runs_all ?",
-        "due = runs_all && !BUG ?"),
+        "if (runs_all ||",
+        "if ((runs_all && !BUG) ||"),
     "follower_does_not_wait": (
         "actors/leasehold/unit/plan_prerequisites.cpp",
         "if (!plan.rules.pool.after.empty()",

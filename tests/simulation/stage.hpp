@@ -265,7 +265,8 @@ private:
                          ? name
                          : plan.host + ':' + std::to_string(started_) + ":0000";
     plan.seed += static_cast<std::uint64_t>(x.lives);
-    x.who = started_++;
+    ++started_;
+    x.who = outside_.joined();
     x.now = start_node(outside_, i, name, std::move(plan));
   }
 

@@ -336,10 +336,17 @@ void slot::perform(unit_effect effect, const run_report& cause,
       return check_wishes();
     case unit_effect::return_grant: {
       auto why = cause.code == ec::none ? stopped_before_start() : cause;
-      run_->result = {why.code, why.detail, {}, release_reason::unused};
+      // An unused grant leaves no entry. But if the note of the start may be
+      // stored, no later run would name the times that this one has passed.
+      auto stays = run_->start.skipped != 0 || run_->start.discarded_us != 0;
+      run_->result = {why.code,
+                      why.detail,
+                      {},
+                      stays ? release_reason::stop : release_reason::unused};
       run_->facts = facts_in(*run_->result);
       run_->facts.source = result_source::nobody;
-      run_->facts.declared = unused_exit(run_->held.found.exit);
+      run_->facts.declared
+        = stays ? exit_mode::abandoned : unused_exit(run_->held.found.exit);
       return conclude();
     }
     case unit_effect::start_worker:

@@ -4,6 +4,7 @@
 #include "leasehold/backend/due.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/schedule/due_text.hpp"
+#include "leasehold/schedule/same_period.hpp"
 #include "leasehold/unit/done.hpp"
 #include "leasehold/unit/old_state.hpp"
 
@@ -82,6 +83,29 @@ std::optional<store_time> dropped_time(const unit_past& past,
   return clears && time != due && !starts_anew ? time : std::nullopt;
 }
 
+/// The time of the planner's calendar that is still to come for the work of the
+/// checkpoint, if that was begun under another calendar.
+std::optional<store_time> time_of_same_work(const planned_run& plan,
+                                            const state_origin& from,
+                                            store_time due) {
+  auto former = calendar::from_text(from.calendar);
+  if (!former || !from.due || !plan.times)
+    return std::nullopt;
+  auto time = same_period{*former, *from.due, *plan.times}.time_in_it();
+  return time > due ? time : std::nullopt;
+}
+
+/// The time whose checkpoint the last holder has cleared just before it died,
+/// so that no note tells of it.
+std::optional<store_time> untold_discard(const planned_run& plan,
+                                         std::optional<store_time> due) {
+  if (!plan.past || !plan.past->ledger)
+    return std::nullopt;
+  auto time = plan.past->ledger->unfinished_time();
+  return time && time != due && is_dropped(*plan.past, *time) ? time
+                                                              : std::nullopt;
+}
+
 /// `from` is the run that the checkpoint is from, once this one has begun.
 void set_ledgers(run_beginning& run, const run_spec& spec,
                  const planned_run& plan, const granted_run& grant,
@@ -92,6 +116,9 @@ void set_ledgers(run_beginning& run, const run_spec& spec,
   auto ledger = *past.ledger;
   if (auto time = dropped_time(past, run)) {
     ledger.dropped.insert(*time);
+    if (auto same
+        = time_of_same_work(plan, ledger.origin, to_time(run.note.due_us)))
+      ledger.dropped.insert(*same);
     run.ledger_before_clearing = encode_ledger(ledger);
   }
   if (plan.owed)
@@ -217,7 +244,8 @@ fallible<run_beginning> begin_run(const run_spec& spec, planned_run plan,
                     .date = std::move(date),
                     .then = plan.then};
   run.note.due_us = to_us(due);
-  run.note.discarded_us = clears ? to_us(time_of(old.origin)) : 0;
+  run.note.discarded_us
+    = clears ? to_us(time_of(old.origin)) : to_us(untold_discard(plan, due));
   if (plan.past) {
     auto from
       = resumes && kind == state_kind::own ? old.origin : state_origin{};

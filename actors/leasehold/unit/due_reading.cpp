@@ -253,6 +253,32 @@ std::optional<fallible<store_time>> time_by_ledger(const named_date& date,
   return name_one_of(date, found);
 }
 
+/// A pool's schedule has the time `own` on a date. If no run has begun for it,
+/// one may have for that date in the zone of an earlier expression.
+fallible<store_time> time_in_any_zone(const named_date& date, store_time own,
+                                      const fleet::schedule& times,
+                                      const unit_ledger& ledger) {
+  auto begun = times_begun_near(date.midnight, ledger);
+  if (begun.contains(own))
+    return own;
+  std::set found{own};
+  for (auto due : begun) {
+    if (latest_due(times, due) == due)
+      continue;
+    auto has_own
+      = due == ledger.unfinished_time() && !ledger.origin.calendar.empty();
+    auto its = calendar_for(
+      calendar::from_text(has_own ? ledger.origin.calendar : ledger.calendar),
+      due);
+    if (its && !its->has(due))
+      found.insert(due);
+    else if (its && its->date_of(due) == date.midnight)
+      return due;
+  }
+  return found.size() == 1 ? fallible<store_time>{own}
+                           : name_one_of(date, found);
+}
+
 } // namespace
 
 std::string known_times(const backend::row& record, store_time now) {
@@ -295,8 +321,14 @@ fallible<store_time> read_named_time(const std::string& text,
     return names_no_time("this machine cannot read the schedule "
                          + printable(who.schedule)
                          + "; install its time zone (the package tzdata)");
-  if (midnight)
-    return time_on_day({text, *midnight}, *times, runs);
+  if (midnight) {
+    const named_date date{text, *midnight};
+    auto ledger = past_of(record, to_time(all.now_us)).ledger;
+    return time_on_day(date, *times, runs).and_then([&](store_time own) {
+      return time_in_any_zone(date, own, *times,
+                              ledger.value_or(unit_ledger{}));
+    });
+  }
   auto has_run = std::ranges::any_of(
     runs, [&plain](const history_entry& run) { return run.due == *plain; });
   return has_run ? plain : time_in_text(text, &*times);

@@ -52,6 +52,8 @@ public:
     plan_.out.times = calendar_;
     if (pool_.missed != fleet::missed_mode::skip)
       plan_.out.rule.schedule = times_.id();
+    if (have_calls_gone_on())
+      clear_schedule(known_);
     auto former = std::exchange(known_.schedule, times_.id());
     if (!known_.owed)
       return put_on_schedule();
@@ -206,6 +208,18 @@ private:
   }
 
   // -- a new unit, or a new schedule ------------------------------------------
+
+  /// Whether calls with `every` have had the unit since a pool last did, and
+  /// have gone past its pending time. Only the ledger knows its place then.
+  bool have_calls_gone_on() const {
+    const auto& past = facts_.past;
+    if (!known_.owed || !past.ledger || past.off_list || !last_)
+      return false;
+    auto is_call = last_->note.pool.empty() && !last_->next;
+    return is_call && last_->number == past.newest
+           && past.ledger->owed > known_.owed
+           && past.ledger->owed <= facts_.now + most_ahead;
+  }
 
   /// Puts a unit on the schedule whose history names no pending due time.
   step_result put_on_schedule() {

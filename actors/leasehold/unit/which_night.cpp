@@ -86,6 +86,9 @@ bool open_times::is_before_change(store_time time) const {
 
 std::optional<store_time>
 open_times::success_in_period_of(store_time time) const {
+  // This calendar's zone says nothing of the period of another calendar's time.
+  if (!times_.has(time))
+    return std::nullopt;
   auto before = times_.latest(time - duration{1});
   auto after = times_.next(time);
   // A date may be stored up to a day before or after its time in a schedule.
@@ -149,9 +152,10 @@ night choose_night(const plan_draft& plan, const calendar& times, bool runs_all,
   const auto& ledger = ledger_in(past);
   auto begun = ledger.unfinished_time();
   auto period_of = [&](store_time due) {
+    // A run for a named time stores no calendar.
+    auto has_own = due == begun && !ledger.origin.calendar.empty();
     return foreign_period(
-      past, due == begun ? ledger.origin.calendar : ledger.calendar, due,
-      times);
+      past, has_own ? ledger.origin.calendar : ledger.calendar, due, times);
   };
   auto latest = times.latest(now);
   night chosen{latest, latest};

@@ -4,6 +4,8 @@
 #include "leasehold/schedule/due_text.hpp"
 #include "leasehold/support/format.hpp"
 
+#include <ranges>
+
 namespace leasehold::proof {
 
 using namespace std::chrono_literals;
@@ -46,8 +48,9 @@ public:
     for (auto x = job_.first; x < last; ++x)
       expect(is_settled(x), "silence", x,
              "has neither a success nor a line in the history");
-    expect(done_.contains(last) || is_left_out(job_, unit_, last), "due", last,
-           "has not succeeded, although nothing has gone wrong");
+    expect(done_.contains(last) || ahead_.contains(last)
+             || is_left_out(job_, unit_, last),
+           "due", last, "has not succeeded, although nothing has gone wrong");
     return first_;
   }
 
@@ -81,8 +84,9 @@ private:
     for (auto& order : orders_) {
       if (!is_in_force(order))
         continue;
-      if (order.again && own == order.named) {
-        order.again = false;
+      auto is_ordinary = x.work && !x.work->is_by_hand && !x.work->is_triggered;
+      if (order.again && own == order.named && !is_ordinary) {
+        order.again = !x.work;
         done_.erase(order.named);
         anew_.insert(order.named);
       }
@@ -118,6 +122,8 @@ private:
              || is_past_deadline(*x),
            "all", *x, "is left out without a cause");
     settled_.insert(*x);
+    if (now_ < job_.rule().start(*x))
+      ahead_.insert(*x);
   }
 
   void read_line(const diary_grant& x, const run_record& line) {
@@ -125,13 +131,14 @@ private:
     auto own = period_in(note.due_us);
     if (line.ending == run_ending::cancelled)
       give_up(own, true);
-    if (line.ending == run_ending::gave_up || note.detail.contains("gave up"))
+    if (note.detail.contains("gave up"))
       give_up(own, job_.attempts != 0);
     give_up(period_in(note.discarded_us),
             is_ordered(own) || (x.work && x.work->is_triggered));
     give_up(period_in(note.given_up_us), false);
+    auto end = own || !note.standing ? own : period_in(note.standing->owed_us);
     if (auto first = period_in(note.skipped_us))
-      read_skips(*first, note.skipped, own.value_or(last_come() + 1));
+      read_skips(*first, note.skipped, end.value_or(last_come() + 1));
     if (line.ending == run_ending::scheduled)
       read_move(note.detail);
   }
@@ -173,6 +180,8 @@ private:
   void check_work(const diary_grant& x, const diary_grant::start& work) {
     auto own = period_of_work(job_, x);
     if (!own || !work.due) {
+      if (!work.state)
+        timeless_since_ = work.at;
       expect(!work.due && work.is_triggered, "time", last_come(),
              "has a run for no time of its calendars");
       return;
@@ -215,9 +224,13 @@ private:
     auto& rows = rows_[own];
     if (anew_.erase(own) > 0 && !work.state)
       rows.clear();
-    if (work.state)
-      expect(period_in(std::stoll(work.state->substr(2))) == own, "state", own,
-             "finds the checkpoint " + *work.state);
+    auto found = work.state.value_or("");
+    // A triggered run without a time counts for one that had come before it.
+    if (found.ends_with(" 0") && work.due <= timeless_since_)
+      rows.insert_range(std::views::iota(1, found.front() - '0' + 1));
+    else if (!found.empty())
+      expect(period_in(std::stoll(found.substr(2))) == own, "state", own,
+             "finds the checkpoint " + found);
     for (auto row : x.rows)
       expect(rows.insert(row).second, "rows", own,
              formatted("has its row {} twice", row));
@@ -235,7 +248,11 @@ private:
         return line && line->ending == run_ending::cancelled
                && period_in(line->note.due_us) == x;
       });
-      expect(has_succeeded(job_, unit_, x, at) || has_line
+      // A success under another expression leaves out earlier times.
+      auto is_overtaken = job_.rules.size() > 1
+                          && (has_succeeded(job_, unit_, x + 1, at)
+                              || has_succeeded(job_, unit_, x + 2, at));
+      expect(has_succeeded(job_, unit_, x, at) || has_line || is_overtaken
                || is_left_out(job_, unit_, x),
              "exit", x, "is not done at the good end of " + due_text(at));
     }
@@ -264,10 +281,14 @@ private:
     const auto& head = all_.job(job_.after);
     if (job_.inherits_times)
       return is_complete(head, own, at);
-    // Any rule counts that was in force between the due time and the run.
+    // Any rule counts that was in force between the head's last time before the
+    // due time, and the run.
+    auto is_too_late = [due](const calendar_job::deployed_rule& x) {
+      return x.since + 1min > x.rule.start(x.rule.period_at(due));
+    };
     const auto& rules = head.rules;
     for (std::size_t i = 0; i < rules.size() && rules[i].since <= at; ++i)
-      if ((i + 1 == rules.size() || rules[i + 1].since + 1min > due)
+      if ((i + 1 == rules.size() || is_too_late(rules[i + 1]))
           && is_complete(head, rules[i].rule.period_at(due), at))
         return true;
     return false;
@@ -286,12 +307,16 @@ private:
   std::set<period> done_;
   /// Those that have ever succeeded, or have been given up in the history.
   std::set<period> settled_;
+  /// Those that were given up before their time came by the last rule.
+  std::set<period> ahead_;
   /// Those that an operator has begun, and those whose rows may come again.
   std::set<period> named_;
   std::set<period> anew_;
   /// The period of the stored checkpoint.
   std::optional<period> unfinished_;
   std::map<period, std::set<int>> rows_;
+  /// When the last run without a due time began.
+  std::optional<store_time> timeless_since_;
 };
 
 // -- text ---------------------------------------------------------------------
@@ -339,14 +364,27 @@ bool has_succeeded(const calendar_job& job, const unit_diary& unit, period x,
 }
 
 bool is_left_out(const calendar_job& job, const unit_diary& unit, period x) {
-  for (const auto& old : job.rules)
-    for (const auto& changed : job.rules)
-      if (changed.since > old.since
-          && changed.rule.start(x) <= old.rule.start(x - 1))
-        for (const auto& [number, grant] : unit.grants)
-          if (grant.succeeded && grant.work
-              && grant.work->due == old.rule.due(x - 1))
-            return true;
+  const auto& rules = job.rules;
+  for (std::size_t i = 0; i + 1 < rules.size(); ++i) {
+    const auto& old = rules[i].rule;
+    auto is_put_before = [&](const auto& changed) {
+      return changed.rule.start(x) <= old.start(x - 1);
+    };
+    if (std::ranges::none_of(rules | std::views::drop(i + 1), is_put_before))
+      continue;
+    auto before_us = internal::to_us(old.due(x - 1));
+    auto since = rules[i + 1].since;
+    auto is_past_it = [&](const auto& each) {
+      const diary_grant& grant = each.second;
+      const auto& line = grant.line;
+      return line && (grant.succeeded || grant.granted >= since)
+             && (line->note.due_us == before_us
+                 || line->note.skipped_us == before_us);
+    };
+    if (old.period_at(since) == x - 1
+        || std::ranges::any_of(unit.grants, is_past_it))
+      return true;
+  }
   return false;
 }
 

@@ -16,7 +16,7 @@ bool has_succeeded(const calendar_job& job, const unit_diary& unit, period x,
                    store_time at);
 
 /// Whether a changed rule leaves a period out, since it has put that before a
-/// time that had succeeded.
+/// time that the unit has got past under the former rule.
 bool is_left_out(const calendar_job& job, const unit_diary& unit, period x);
 
 /// For people: a line for each rule, order and grant.

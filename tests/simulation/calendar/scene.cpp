@@ -6,6 +6,8 @@
 // Deploys change the expression, and move the job between cron and a pool. Runs
 // fail, and an operator cancels, triggers and makes up. The clock jumps over
 // the times at which nothing runs. oracle.hpp judges what has happened.
+//
+// contract 645-648
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/schedule/due_text.hpp"
 
@@ -136,6 +138,7 @@ private:
     auto is_last = ++calm_turns_ > 2 * diary_.jobs.size();
     for (auto end = now() + (is_last ? 12min : 0min);;) {
       await_rest();
+      finish_make_ups();
       if (!free_followers() && (now() >= end || is_up_to_date()))
         return;
     }
@@ -216,6 +219,28 @@ private:
     return std::ranges::all_of(diary_.jobs, [this](const calendar_job& job) {
       return is_done(job, job.rule().period_at(now()));
     });
+  }
+
+  /// With `missed: all`, the checkpoint of a make-up for a later time has the
+  /// earlier ones refused. The refusal asks the operator to finish that run.
+  void finish_make_ups() {
+    for (const auto& job : diary_.jobs)
+      for (const auto& id : job.units) {
+        auto rows
+          = outside().list_now({.work_id = id, .with_state = true}).rows;
+        auto state = rows.empty() ? "" : rows.front().state.value_or("");
+        if (!job.runs_all() || state.empty())
+          continue;
+        auto due = internal::to_time(std::stoll(state.substr(2)));
+        auto own = job.period_of(due);
+        if (!own || is_done(job, job.rule().period_at(now()))
+            || !std::ranges::contains(diary_.units.at(id).orders, *own,
+                                      &diary_order::named))
+          continue;
+        mortal_command command{*stage_, everybody(), 100'000};
+        give_order(command, job, id, {now(), *own}, internal::due_text(due));
+        await_rest();
+      }
   }
 
   /// With `missed: all` on both sides, a follower waits for ever for a time
@@ -383,9 +408,13 @@ private:
     const diary_order order{now(),
                             job.rule().period_at(now()) - luck_.between(0, 3),
                             luck_.chance(0.25), luck_.chance(0.3)};
-    if (order.named < job.first)
-      return;
-    auto due = name_of(job, id, order.named);
+    if (order.named >= job.first)
+      give_order(command, job, id, order, name_of(job, id, order));
+  }
+
+  void give_order(mortal_command& command, const calendar_job& job,
+                  const std::string& id, const diary_order& order,
+                  const std::string& due) {
     diary_.units.at(id).orders.push_back(order);
     if (job.is_pool && (!job.after.empty() || luck_.chance(0.6))) {
       std::ignore = fleet::trigger(command,
@@ -403,8 +432,10 @@ private:
 
   /// A date, or the time that the history shows for a period.
   std::string name_of(const calendar_job& job, const std::string& id,
-                      period x) {
-    if (grain_ == grain::date)
+                      const diary_order& order) {
+    auto x = order.named;
+    // After a change of the zone, a date may name its neighbour's success.
+    if (grain_ == grain::date && !(order.again && job.rules.size() > 1))
       return job.rule().date(x);
     auto due = job.rule().due(x);
     for (const auto& [number, grant] : diary_.units.at(id).grants)
