@@ -107,7 +107,7 @@ private:
 
 BOOST_FIXTURE_TEST_SUITE(fleet_after_suite, fixture)
 
-// contract 590
+// contract 581
 BOOST_AUTO_TEST_CASE(after_an_outage_a_follower_waits_for_all_units) {
   join_import("a", {"i", "j"});
   join_report("0 12 * * *");
@@ -127,7 +127,7 @@ BOOST_AUTO_TEST_CASE(after_an_outage_a_follower_waits_for_all_units) {
   BOOST_TEST(hour_of("r") == 28);
 }
 
-// contract 590
+// contract 581
 BOOST_AUTO_TEST_CASE(each_member_must_have_done_its_own_list) {
   join_import("a", {"i"});
   join_import("b", {"j"});
@@ -141,7 +141,7 @@ BOOST_AUTO_TEST_CASE(each_member_must_have_done_its_own_list) {
   BOOST_TEST(hour_of("r") == 1);
 }
 
-// contract 590
+// contract 581
 BOOST_AUTO_TEST_CASE(the_record_outlasts_the_members_of_its_pool) {
   join_import("a");
   skip(1h);
@@ -163,7 +163,7 @@ BOOST_AUTO_TEST_CASE(the_record_outlasts_the_members_of_its_pool) {
   BOOST_TEST(reserved_rows() == 0u);
 }
 
-// contract 590
+// contract 581
 BOOST_AUTO_TEST_CASE(a_later_time_will_do_and_a_new_pool_has_done_none) {
   store_skew += 2h;
   join_import("a");
@@ -175,7 +175,7 @@ BOOST_AUTO_TEST_CASE(a_later_time_will_do_and_a_new_pool_has_done_none) {
   BOOST_TEST(hour_of("r") == 4);
 }
 
-// contract 590
+// contract 581
 BOOST_AUTO_TEST_CASE(a_unit_that_is_added_later_holds_nobody_back) {
   join_import("a");
   join_report("0 12 * * *");
@@ -187,7 +187,7 @@ BOOST_AUTO_TEST_CASE(a_unit_that_is_added_later_holds_nobody_back) {
   BOOST_TEST(hour_of("r") == 4);
 }
 
-// contract 591
+// contract 582
 BOOST_AUTO_TEST_CASE(with_missed_all_each_time_waits_for_its_own) {
   next.fleet.missed = fleet::missed_mode::all;
   next.failures.attempts = 1;
@@ -213,7 +213,7 @@ BOOST_AUTO_TEST_CASE(with_missed_all_each_time_waits_for_its_own) {
   BOOST_TEST(hour_of("r") == 49);
 }
 
-// contract 591
+// contract 582
 BOOST_AUTO_TEST_CASE(a_changed_schedule_keeps_its_gaps_and_gets_no_others) {
   next.fleet.missed = fleet::missed_mode::all;
   next.failures.attempts = 1;
@@ -243,7 +243,7 @@ BOOST_AUTO_TEST_CASE(a_changed_schedule_keeps_its_gaps_and_gets_no_others) {
   BOOST_TEST(hour_of("r") == 52);
 }
 
-// contract 592
+// contract 583
 BOOST_AUTO_TEST_CASE(work_that_runs_once_is_complete_when_all_has_retired) {
   join_report("");
   for (auto* id : {"i", "j"}) {
@@ -261,7 +261,7 @@ BOOST_AUTO_TEST_CASE(work_that_runs_once_is_complete_when_all_has_retired) {
   BOOST_TEST(is_running("r"));
 }
 
-// contract 592
+// contract 583
 BOOST_AUTO_TEST_CASE(one_member_that_ends_does_not_end_the_work) {
   join_report("");
   for (auto* id : {"i", "j"}) {
@@ -275,7 +275,7 @@ BOOST_AUTO_TEST_CASE(one_member_that_ends_does_not_end_the_work) {
   BOOST_TEST(problems_of("report").contains("all its units must retire"));
 }
 
-// contract 592
+// contract 583
 BOOST_AUTO_TEST_CASE(the_end_of_the_last_deploy_does_not_count_for_this_one) {
   describe("import", {"v1"}, "");
   join("a");
@@ -301,7 +301,7 @@ BOOST_AUTO_TEST_CASE(the_end_of_the_last_deploy_does_not_count_for_this_one) {
   BOOST_TEST(jobs.at("r").found.state.value_or("") == "cursor");
 }
 
-// contract 590
+// contract 581
 BOOST_AUTO_TEST_CASE(a_member_that_restarts_is_not_done) {
   join_import("a", {"i"});
   join_import("b", {"j"});
@@ -317,7 +317,7 @@ BOOST_AUTO_TEST_CASE(a_member_that_restarts_is_not_done) {
   BOOST_TEST(hour_of("r") == 1);
 }
 
-// contract 595
+// contract 586
 BOOST_AUTO_TEST_CASE(after_an_outage_the_first_list_is_that_of_the_open_time) {
   reread_list();
   join_import("a");
@@ -330,7 +330,7 @@ BOOST_AUTO_TEST_CASE(after_an_outage_the_first_list_is_that_of_the_open_time) {
   BOOST_TEST(hour_of("new") == 25);
 }
 
-// contract 595
+// contract 586
 BOOST_AUTO_TEST_CASE(a_list_in_doubt_completes_nothing) {
   next.outlives_units = true;
   auto is_blank = std::make_shared<bool>(true);
@@ -348,7 +348,7 @@ BOOST_AUTO_TEST_CASE(a_list_in_doubt_completes_nothing) {
   BOOST_TEST(hour_of("r") == 1);
 }
 
-// contract 593
+// contract 584
 BOOST_AUTO_TEST_CASE(only_a_late_follower_has_a_problem) {
   join_import("a");
   join_report("");
@@ -367,7 +367,7 @@ BOOST_AUTO_TEST_CASE(only_a_late_follower_has_a_problem) {
   BOOST_TEST(problems_of("mail") == "");
 }
 
-// contract 593
+// contract 584
 BOOST_AUTO_TEST_CASE(an_unknown_pool_is_named_and_a_trigger_overrides_it) {
   join_report("0 12 * * *");
   advance(10s);
@@ -378,7 +378,7 @@ BOOST_AUTO_TEST_CASE(an_unknown_pool_is_named_and_a_trigger_overrides_it) {
   BOOST_TEST(hour_of("r") == 4);
 }
 
-// contract 593
+// contract 584
 BOOST_AUTO_TEST_CASE(a_wait_is_no_miss_but_ends_at_the_deadline) {
   join_import("a");
   next.fleet.missed = fleet::missed_mode::skip;
@@ -396,7 +396,7 @@ BOOST_AUTO_TEST_CASE(a_wait_is_no_miss_but_ends_at_the_deadline) {
   BOOST_TEST(report_of("r").has_skipped);
 }
 
-// contract 590
+// contract 581
 BOOST_AUTO_TEST_CASE(a_new_timetable_adds_and_removes_the_wait) {
   auto times = std::make_shared<fleet::timetable>();
   times->schedule.emplace("0 9 * * *", "UTC");
@@ -412,7 +412,7 @@ BOOST_AUTO_TEST_CASE(a_new_timetable_adds_and_removes_the_wait) {
   BOOST_TEST(is_running("w"));
 }
 
-// contract 594
+// contract 585
 BOOST_AUTO_TEST_CASE(pools_that_would_wait_for_ever_are_refused) {
   auto problem = [](const std::vector<internal::ordered_pool>& all) {
     return internal::order_problem(all, all.front(), "mend it");
@@ -440,7 +440,7 @@ BOOST_AUTO_TEST_CASE(gaps_that_are_too_many_to_keep_stay_incomplete) {
     BOOST_TEST(stored.covers(day(i)) == (i >= 100 && i <= 200));
 }
 
-// contract 595
+// contract 586
 BOOST_AUTO_TEST_CASE(a_due_time_runs_the_units_of_the_list_for_that_time) {
   join_report("");
   reread_list();
@@ -465,7 +465,7 @@ BOOST_AUTO_TEST_CASE(a_due_time_runs_the_units_of_the_list_for_that_time) {
   BOOST_TEST(hour_of("r") == 25);
 }
 
-// contract 595
+// contract 586
 BOOST_AUTO_TEST_CASE(a_follower_reads_its_list_after_the_other_pool) {
   join_import("a");
   reread_list();
@@ -478,7 +478,7 @@ BOOST_AUTO_TEST_CASE(a_follower_reads_its_list_after_the_other_pool) {
   BOOST_TEST(hour_of("imported") == 1);
 }
 
-// contract 596
+// contract 587
 BOOST_AUTO_TEST_CASE(a_schedule_implies_afresh) {
   join_import("a");
   skip(1h);
@@ -488,7 +488,7 @@ BOOST_AUTO_TEST_CASE(a_schedule_implies_afresh) {
   BOOST_TEST(!jobs.at("i").found.state);
 }
 
-// contract 596
+// contract 587
 BOOST_AUTO_TEST_CASE(without_an_observer_a_refusal_is_logged_once) {
   static std::vector<std::string> lines;
   auto former = internal::log_taker.exchange([](const std::string& line) {
@@ -506,7 +506,7 @@ BOOST_AUTO_TEST_CASE(without_an_observer_a_refusal_is_logged_once) {
   BOOST_TEST(lines.front().contains("`.afresh = true`"));
 }
 
-// contract 597
+// contract 588
 BOOST_AUTO_TEST_CASE(a_schedule_needs_a_zone_where_that_matters) {
   const auto* old = std::getenv("TZ");
   auto former = old != nullptr ? std::optional<std::string>{old} : std::nullopt;
@@ -538,7 +538,7 @@ BOOST_AUTO_TEST_CASE(a_schedule_needs_a_zone_where_that_matters) {
   former ? setenv("TZ", former->c_str(), 1) : unsetenv("TZ");
 }
 
-// contract 599
+// contract 590
 BOOST_AUTO_TEST_CASE(a_stop_lets_a_scheduled_run_without_checkpoint_go_on) {
   next.timing.finish.reset();
   next.timing.grace = 20s;
@@ -560,7 +560,7 @@ BOOST_AUTO_TEST_CASE(a_stop_lets_a_scheduled_run_without_checkpoint_go_on) {
   BOOST_TEST(!is_running("long"));
 }
 
-// contract 600
+// contract 591
 BOOST_AUTO_TEST_CASE(a_drain_waits_for_a_scheduled_run_without_checkpoint) {
   next.fleet.share = fleet::share_mode::move;
   join_import("a", {"plain", "saved", "slow"});

@@ -47,7 +47,7 @@ BOOST_AUTO_TEST_CASE(cron_fields_mean_what_they_mean_to_cron) {
              != fleet::schedule("@daily", "Asia/Tokyo").id());
 }
 
-// contract 598
+// contract 589
 BOOST_AUTO_TEST_CASE(only_a_stored_expression_may_restrict_both_day_fields) {
   auto refusal = [](const char* cron) {
     auto got = fleet::schedule::parse(cron);

@@ -10,14 +10,14 @@ using namespace std::chrono_literals;
 
 BOOST_FIXTURE_TEST_SUITE(lateness_suite, test::call_world)
 
-// contract 630
+// contract 606
 BOOST_AUTO_TEST_CASE(a_first_run_of_a_pool_has_its_whole_period) {
   join_on("03-01");
   BOOST_TEST(condition_at("03-02 01:59") == "running");
   BOOST_TEST(condition_at("03-02 02:01") == "late");
 }
 
-// contract 631
+// contract 607
 BOOST_AUTO_TEST_CASE(a_quick_job_of_a_pool_is_late_after_an_hour) {
   join_on("03-01");
   end_run();
@@ -28,7 +28,7 @@ BOOST_AUTO_TEST_CASE(a_quick_job_of_a_pool_is_late_after_an_hour) {
   BOOST_TEST((report_at("03-02 03:01").longest_run > 0s));
 }
 
-// contract 631
+// contract 607
 BOOST_AUTO_TEST_CASE(the_wait_for_a_start_is_no_part_of_a_run) {
   join_on("03-01");
   end_run();
@@ -39,7 +39,7 @@ BOOST_AUTO_TEST_CASE(the_wait_for_a_start_is_no_part_of_a_run) {
   BOOST_TEST(condition_at("03-02 10:02") == "late");
 }
 
-// contract 631
+// contract 607
 BOOST_AUTO_TEST_CASE(late_after_overrides_the_limits_of_a_pool) {
   next.fleet.late_after = 5h;
   join_on("03-01");
@@ -50,7 +50,7 @@ BOOST_AUTO_TEST_CASE(late_after_overrides_the_limits_of_a_pool) {
   BOOST_TEST(condition_at("03-02 07:01") == "late");
 }
 
-// contract 631
+// contract 607
 BOOST_AUTO_TEST_CASE(late_after_overrides_the_limits_of_a_call) {
   const internal::run_request patient{.every = nightly, .late_after = 30h};
   run_at("03-01 02:00", patient);
@@ -59,7 +59,7 @@ BOOST_AUTO_TEST_CASE(late_after_overrides_the_limits_of_a_call) {
   BOOST_TEST(condition_at("03-02 08:01") == "late");
 }
 
-// contract 631
+// contract 607
 BOOST_AUTO_TEST_CASE(a_call_may_take_ten_times_its_longest_whole_run) {
   start_at("03-01 02:00", daily);
   advance(20min);
@@ -71,7 +71,7 @@ BOOST_AUTO_TEST_CASE(a_call_may_take_ten_times_its_longest_whole_run) {
   BOOST_TEST(condition_at("03-03 05:21") == "late");
 }
 
-// contract 631
+// contract 607
 BOOST_AUTO_TEST_CASE(a_run_that_only_did_the_rest_sets_no_limit) {
   start_at("03-01 02:00", daily);
   stop_call();
@@ -81,7 +81,7 @@ BOOST_AUTO_TEST_CASE(a_run_that_only_did_the_rest_sets_no_limit) {
   BOOST_TEST(condition_at("03-03 02:01") == "late");
 }
 
-// contract 630
+// contract 606
 BOOST_AUTO_TEST_CASE(the_period_of_a_call_counts_from_its_first_attempt) {
   start_at("03-01 23:00", daily);
   stop_call();
@@ -90,7 +90,7 @@ BOOST_AUTO_TEST_CASE(the_period_of_a_call_counts_from_its_first_attempt) {
   BOOST_TEST(condition_at("03-02 23:01") == "late");
 }
 
-// contract 630
+// contract 606
 BOOST_AUTO_TEST_CASE(a_date_has_its_period_in_its_own_zone) {
   // It is 23:00 on March 1 there.
   go_to("03-02 07:00");
@@ -103,7 +103,7 @@ BOOST_AUTO_TEST_CASE(a_date_has_its_period_in_its_own_zone) {
   BOOST_TEST(condition_at("03-03 07:01") == "late");
 }
 
-// contract 630
+// contract 606
 BOOST_AUTO_TEST_CASE(a_backlog_is_late_until_its_last_time_runs) {
   run_at("03-01 02:00", each_night);
   BOOST_TEST(start_at("03-03 03:00", each_night) == "03-02 02:00");
@@ -113,7 +113,7 @@ BOOST_AUTO_TEST_CASE(a_backlog_is_late_until_its_last_time_runs) {
   BOOST_TEST(condition() == "running");
 }
 
-// contract 631
+// contract 607
 BOOST_AUTO_TEST_CASE(progress_does_not_end_the_rule_of_a_call) {
   run_at("03-01 02:00", daily);
   start_at("03-02 02:00", daily);
@@ -123,7 +123,7 @@ BOOST_AUTO_TEST_CASE(progress_does_not_end_the_rule_of_a_call) {
   BOOST_TEST(condition_at("03-02 03:01") == "late");
 }
 
-// contract 630
+// contract 606
 BOOST_AUTO_TEST_CASE(runs_that_keep_replacing_each_other_are_late) {
   for (const auto* time : {"03-01 02:00", "03-02 02:00"}) {
     start_at(time, daily);
@@ -134,14 +134,14 @@ BOOST_AUTO_TEST_CASE(runs_that_keep_replacing_each_other_are_late) {
   BOOST_TEST(condition() == "late");
 }
 
-// contract 631
+// contract 607
 BOOST_AUTO_TEST_CASE(a_run_by_hand_alone_sets_no_limit) {
   run_at("03-01 02:00", {.due = time_at("03-01 02:00"), .afresh = true});
   start_at("03-02 02:00", daily);
   BOOST_TEST(condition_at("03-02 20:00") == "running");
 }
 
-// contract 631
+// contract 607
 BOOST_AUTO_TEST_CASE(a_follower_without_a_schedule_can_hang_too) {
   next.work_ids = {"first"};
   auto leading = next;
@@ -171,7 +171,7 @@ BOOST_AUTO_TEST_CASE(a_follower_without_a_schedule_can_hang_too) {
   BOOST_TEST(condition() == "late");
 }
 
-// contract 639
+// contract 615
 BOOST_AUTO_TEST_CASE(a_success_for_an_earlier_time_hides_no_later_one) {
   start_at("03-01 02:00", each_night);
   stop_call();

@@ -272,13 +272,13 @@ BOOST_AUTO_TEST_CASE(a_list_that_hangs_is_a_problem_until_it_returns) {
   gate.release();
   BOOST_TEST(seen.await("list"));
   BOOST_TEST(list.problems().empty());
-  // contract 595
+  // contract 586
   list.read_for(7);
   gate.release();
   BOOST_TEST(seen.await("answer"));
 }
 
-// contract 594
+// contract 585
 BOOST_AUTO_TEST_CASE(pools_that_run_after_each_other_give_1) {
   auto options = pool_of(patient());
   options.fleet.name = "one";

@@ -65,7 +65,7 @@ BOOST_FIXTURE_TEST_SUITE(night_repairs_suite, fixture)
 
 // -- the warning of a dropped night -------------------------------------------
 
-// contract 632
+// contract 608
 BOOST_AUTO_TEST_CASE(a_dropped_night_warns_until_the_second_success) {
   drop_first_night();
   BOOST_TEST(condition() == "idle");
@@ -75,14 +75,14 @@ BOOST_AUTO_TEST_CASE(a_dropped_night_warns_until_the_second_success) {
   BOOST_TEST(!report_of("w").has_warning());
 }
 
-// contract 632
+// contract 608
 BOOST_AUTO_TEST_CASE(a_make_up_ends_the_warning) {
   drop_first_night();
   start_at("03-02 09:00", by_hand("03-01 02:00", true));
   BOOST_TEST(dropped() == "");
 }
 
-// contract 632
+// contract 608
 BOOST_AUTO_TEST_CASE(a_reset_ends_the_warning_and_the_night_still_needs_again) {
   drop_first_night();
   BOOST_TEST(reset());
@@ -92,7 +92,7 @@ BOOST_AUTO_TEST_CASE(a_reset_ends_the_warning_and_the_night_still_needs_again) {
              == "invalid_argument");
 }
 
-// contract 632
+// contract 608
 BOOST_AUTO_TEST_CASE(each_night_that_has_crashed_or_was_stopped_is_named) {
   const run_request patient{.every = nightly, .late_after = 30h};
   start_at("03-01 02:00", patient);
@@ -108,7 +108,7 @@ BOOST_AUTO_TEST_CASE(each_night_that_has_crashed_or_was_stopped_is_named) {
   BOOST_TEST(dropped() == "03-02 02:00");
 }
 
-// contract 632
+// contract 608
 BOOST_AUTO_TEST_CASE(a_holder_that_dies_as_it_drops_a_night_leaves_a_warning) {
   start_at("03-01 02:00", daily);
   stop_call();
@@ -124,7 +124,7 @@ BOOST_AUTO_TEST_CASE(a_holder_that_dies_as_it_drops_a_night_leaves_a_warning) {
   BOOST_TEST(dropped() == "03-01 02:00");
 }
 
-// contract 632
+// contract 608
 BOOST_AUTO_TEST_CASE(a_failure_a_cancel_and_a_discard_need_no_warning) {
   run_at("03-01 02:00", daily, failed("no", "half"));
   run_at("03-02 02:00", daily);
@@ -141,7 +141,7 @@ BOOST_AUTO_TEST_CASE(a_failure_a_cancel_and_a_discard_need_no_warning) {
   BOOST_TEST(dropped() == "");
 }
 
-// contract 632, 635
+// contract 608, 611
 BOOST_AUTO_TEST_CASE(a_pool_warns_too_and_makes_the_night_up_with_again) {
   next.fleet.missed = fleet::missed_mode::skip;
   join_on("03-01");
@@ -160,7 +160,7 @@ BOOST_AUTO_TEST_CASE(a_pool_warns_too_and_makes_the_night_up_with_again) {
 
 // -- trigger with again -------------------------------------------------------
 
-// contract 635
+// contract 611
 BOOST_AUTO_TEST_CASE(a_trigger_with_again_waits_for_a_new_run) {
   join_on("03-01");
   end_run();
@@ -182,7 +182,7 @@ BOOST_AUTO_TEST_CASE(a_trigger_with_again_waits_for_a_new_run) {
 
 // -- cancel without a pool ----------------------------------------------------
 
-// contract 634
+// contract 610
 BOOST_AUTO_TEST_CASE(a_cancel_stops_a_call_and_its_night_is_not_expected) {
   run_at("03-01 02:00", daily);
   start_at("03-02 02:00", daily);
@@ -197,7 +197,7 @@ BOOST_AUTO_TEST_CASE(a_cancel_stops_a_call_and_its_night_is_not_expected) {
   BOOST_TEST(!cancel().value().is_changed);
 }
 
-// contract 634
+// contract 610
 BOOST_AUTO_TEST_CASE(a_cancel_frees_the_times_that_a_failure_holds_back) {
   run_at("03-01 02:00", each_night, failed("no", "half"));
   BOOST_TEST(!report_of("w").holds_back_times);
@@ -212,7 +212,7 @@ BOOST_AUTO_TEST_CASE(a_cancel_frees_the_times_that_a_failure_holds_back) {
   BOOST_TEST((condition() == "idle" && dropped().empty()));
 }
 
-// contract 634
+// contract 610
 BOOST_AUTO_TEST_CASE(a_call_without_a_calendar_is_not_cancelled) {
   start_at("03-01 02:00", by_hand("03-01 02:00"));
   BOOST_TEST(cancel().matches(ec::invalid_argument));
@@ -220,7 +220,7 @@ BOOST_AUTO_TEST_CASE(a_call_without_a_calendar_is_not_cancelled) {
 
 // -- reset of a ledger --------------------------------------------------------
 
-// contract 636
+// contract 612
 BOOST_AUTO_TEST_CASE(a_reset_rebuilds_a_damaged_ledger) {
   for (int day = 10; day < 25; ++day)
     if (day != 22)
@@ -239,7 +239,7 @@ BOOST_AUTO_TEST_CASE(a_reset_rebuilds_a_damaged_ledger) {
   BOOST_TEST(refusal.contains("--again"));
 }
 
-// contract 636
+// contract 612
 BOOST_AUTO_TEST_CASE(a_history_full_of_make_ups_opens_no_later_night) {
   run_at("03-25 02:00", by_hand("03-25 02:00"));
   for (int day = 10; day < 22; ++day)
@@ -252,7 +252,7 @@ BOOST_AUTO_TEST_CASE(a_history_full_of_make_ups_opens_no_later_night) {
   BOOST_TEST(run_at("03-26 02:00", by_hand("03-26 02:00")) == "03-26 02:00");
 }
 
-// contract 637
+// contract 613
 BOOST_AUTO_TEST_CASE(a_reset_forgets_the_times_of_a_clock_that_was_ahead) {
   const run_request hourly{.every = "CRON_TZ=UTC 0 * * * *"};
   run_at("03-01 02:00", hourly);
@@ -270,7 +270,7 @@ BOOST_AUTO_TEST_CASE(a_reset_forgets_the_times_of_a_clock_that_was_ahead) {
     BOOST_TEST(run_at(time, hourly) == time);
 }
 
-// contract 637
+// contract 613
 BOOST_AUTO_TEST_CASE(a_reset_keeps_a_date_that_has_begun_in_its_zone) {
   go_to("03-01 17:00");
   auto spec = internal::resolve(daily, present()).value();

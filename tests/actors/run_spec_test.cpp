@@ -77,7 +77,7 @@ BOOST_AUTO_TEST_CASE(only_in_a_shell_do_due_and_at_most_every_imply_a_wait) {
 
 BOOST_AUTO_TEST_CASE(only_a_pool_without_times_keeps_its_state_unasked) {
   BOOST_TEST(spec_of({.pool = pool_times{}}).state.resumes_any());
-  // contract 596
+  // contract 587
   BOOST_TEST(
     spec_of({.pool = pool_times{.has_schedule = true}}).state.is_afresh());
   for (auto times : {pool_times{.only_triggered = true}, {.rerun = 1s}})

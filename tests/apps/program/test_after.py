@@ -31,7 +31,7 @@ class OrderTest(fleets.FleetTest):
 class WorkThatRunsOnce(OrderTest):
     stores = fleets.ALL_STORES
 
-    # contract 592
+    # contract 583
     def test_a_follower_may_start_after_the_other_pool_has_ended(self) -> None:
         once = {"command": NOTE[:2] + [NOTE[2] + "; exit 10"],
                 "exit-codes": {"retired": [10]}}
@@ -47,7 +47,7 @@ class Refusals(OrderTest):
                              env={"TZ": zone})
         return str(got.err) if got.code == 78 else ""
 
-    # contract 594
+    # contract 585
     def test_pools_that_would_wait_for_ever(self) -> None:
         self.assertIn("remove one `after`", self.check(
             pool_of("a", after="b", schedule=NIGHTLY),
@@ -57,7 +57,7 @@ class Refusals(OrderTest):
         self.assertEqual("", self.check(
             pool_of("a", after="elsewhere", schedule={"missed": "all"})))
 
-    # contract 597, 598
+    # contract 588, 589
     def test_schedules_that_could_mean_two_things(self) -> None:
         bare = pool_of("a", schedule="0 2 * * *")
         self.assertIn("timezone: UTC", self.check(bare, zone="Asia/Tokyo"))
@@ -69,7 +69,7 @@ class Refusals(OrderTest):
             "run", "w", "--every", "TZ=UTC 0 2 */2 * 1", "--", "true",
             code=64).err)
 
-    # contract 599
+    # contract 590
     def test_a_finish_of_zero_is_shown(self) -> None:
         path = self.file_of(pool_of("a", stop={"finish": "0s"}))
         self.assertIn("finish: 0", self.call("config", "show", "-c", path).out)
@@ -85,7 +85,7 @@ class Nights(OrderTest):
         ahead = datetime.fromisoformat(utc + "Z").timestamp() - time.time()
         self.world.write("clock", f"{ahead:+.0f}\n")
 
-    # contract 590, 591, 595
+    # contract 581, 582, 586
     def test_each_night_has_its_own_lists_and_its_order(self) -> None:
         found = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
         if not found:

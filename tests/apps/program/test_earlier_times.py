@@ -101,7 +101,7 @@ class Run(InMarch):
         return [(x["due_at"] and x["due_at"][:10], x["cause"], x["exit_code"])
                 for x in map(json.loads, self.world.lines("report"))]
 
-    # contract 610
+    # contract 592
     def test_each_run_has_its_state_its_descriptors_and_its_report(self):
         self.cut_before(2)
         script = """echo "$LEASEHOLD_DATE $LEASEHOLD_DUE $(cat "$1")" >&$3
@@ -121,14 +121,14 @@ class Run(InMarch):
         self.assertEqual(self.call("checkpoint", "get", "w").out,
                          "2027-03-02\n")
 
-    # contract 610
+    # contract 592
     def test_a_later_success_does_not_hide_a_failure(self):
         self.cut_before(2)
         self.world.write("bad-01", "")
         self.assertIn("has failed for 2027-02-28T17", self.night(code=3))
         self.assertEqual(self.take_done(), "02")
 
-    # contract 610
+    # contract 592
     def test_all_missed_times_run_in_order_and_wait_for_a_failed_one(self):
         self.set_clock(1)
         self.night(*ALL)
@@ -140,7 +140,7 @@ class Run(InMarch):
         self.night(*ALL)
         self.assertEqual(self.take_done(), "03 04")
 
-    # contract 610
+    # contract 592
     def test_a_call_succeeds_if_its_own_time_turns_out_done(self):
         self.set_clock(1)
         self.night()
@@ -149,7 +149,7 @@ class Run(InMarch):
         self.night(*ALL)
         self.assertEqual(self.take_done(), "01 02")
 
-    # contract 610
+    # contract 592
     def test_a_stop_before_the_time_of_the_call_is_no_success(self):
         self.cut_before(2)
         self.job = self.world.script("trap 'exit 0' TERM" + NIGHT)
@@ -178,7 +178,7 @@ class Run(InMarch):
         self.finish(process, "said", 128 + signal.SIGHUP)
         self.assertEqual(self.take_done(), "")
 
-    # contract 611
+    # contract 593
     def test_a_command_with_input_gives_the_earlier_time_up(self):
         self.cut_before(2)
         process = self.start_run(stdin=subprocess.PIPE)
@@ -187,7 +187,7 @@ class Run(InMarch):
         self.assertRegex(told, "gives up.*\n.*</dev/null")
         self.assertEqual(self.take_done(), "02")
 
-    # contract 611
+    # contract 593
     def test_only_what_may_deliver_data_is_input(self):
         def pipe(data):
             read, write = os.pipe()
@@ -228,7 +228,7 @@ class Run(InMarch):
             got = self.call("__complete", verb, "w", "--missed", "")
             self.assertEqual(got.out.split(), ["once", "all"])
 
-    # contract 612
+    # contract 594
     def test_a_pool_and_its_hook_have_the_date_of_the_schedule(self):
         self.set_clock(5, "12:00")
         note = [self.world.script(
@@ -258,7 +258,7 @@ class Each(InMarch):
         run = self.world.show("b/")["last_run"]
         return run["ending"], run["progress"]["done"], run["progress"]["total"]
 
-    # contract 613
+    # contract 595
     def test_a_batch_has_a_record_from_its_start(self):
         for every, day in (["--once"], ""), (NIGHTLY, "01"):
             for lines, done in ("abc", 1), ("acde", 3):
@@ -273,7 +273,7 @@ class Each(InMarch):
                                  ("succeeded", len(lines), len(lines)))
                 self.call("check", "b/")
 
-    # contract 613
+    # contract 595
     def test_a_failed_line_fails_the_batch_until_it_leaves_the_input(self):
         self.set_clock(1)
         self.batch("a", every=["--once"])
@@ -284,7 +284,7 @@ class Each(InMarch):
         self.batch("ac", every=["--once"])
         self.call("check", "b/")
 
-    # contract 614
+    # contract 596
     def test_a_batch_that_was_just_cut_is_finished_with_the_same_lines(self):
         for day, lines, done in ((2, "cba", "01a 01c 01b 02c 02b 02a"),
                                  (4, "abd", "03a 04a 04b 04d")):
@@ -294,7 +294,7 @@ class Each(InMarch):
             self.assertEqual("gives up" in self.batch(lines), day == 4)
             self.assertEqual(self.take_done(), done)
 
-    # contract 614
+    # contract 596
     def test_all_missed_times_run_in_order_and_wait_for_a_failed_line(self):
         self.set_clock(1)
         self.batch("a", *ALL)
@@ -347,7 +347,7 @@ class Each(InMarch):
         history = self.call("history", "b/", "-o", "ndjson").out
         self.assertEqual(len(history.splitlines()), 1)
 
-    # contract 616
+    # contract 598
     def test_other_lines_are_recorded_after_a_batch_that_overruns(self):
         self.set_clock(1)
         slow = self.world.write("slow-01a", "")
@@ -372,7 +372,7 @@ class Each(InMarch):
         self.assertEqual(self.take_done(), "01a 01b")
         self.assertEqual(self.record(), ("succeeded", 2, 2))
 
-    # contract 615
+    # contract 597
     def test_a_line_that_has_gone_on_holds_back_no_later_time(self):
         self.set_clock(1)
         self.batch("ab")
@@ -386,7 +386,7 @@ class Each(InMarch):
         self.assertEqual(self.take_done(), "01a 01b 02b 03a 03b 04a 04b")
         self.batch("ab", *ALL)
 
-    # contract 614
+    # contract 596
     def test_a_period_stays_done_after_a_change_but_new_lines_run(self):
         later = "--every", "CRON_TZ=Asia/Tokyo 0 5 * * *"
         self.set_clock(1)
@@ -398,7 +398,7 @@ class Each(InMarch):
         self.batch("ac", every=later)
         self.assertEqual(self.take_done(), "01a 01b 01c 02a 02c")
 
-    # contract 616
+    # contract 598
     def test_machines_share_the_lines_of_each_missed_time(self):
         self.set_clock(1)
         self.batch("ab", *ALL)
@@ -428,7 +428,7 @@ class Each(InMarch):
         self.finish(other, "x", 0)
         self.finish(batch, "said", 0)
 
-    # contract 616
+    # contract 598
     def test_a_machine_with_other_lines_does_not_wait_for_the_holder(self):
         self.set_clock(1)
         slow = self.world.write("slow-01a", "")
@@ -439,7 +439,7 @@ class Each(InMarch):
         self.finish(first, "x", 0)
         self.assertEqual(self.take_done(), "01c 01d 01a 01b")
 
-    # contract 616
+    # contract 598
     def test_a_machine_takes_the_record_over_while_its_lines_run(self):
         self.set_clock(1)
         slow = [self.world.write(f"slow-01{x}", "") for x in "ab"]

@@ -49,7 +49,7 @@ class NightReports(fleets.FleetTest):
         assert found, told
         self.call(*shlex.split(found[1].replace("COMMAND", "true")))
 
-    # contract 632, 633
+    # contract 608, 609
     def test_a_dropped_night_is_shown_everywhere_until_it_is_made_up(
             self) -> None:
         self.night(1, STOPPED, code=143)
@@ -77,7 +77,7 @@ class NightReports(fleets.FleetTest):
         self.follow_advice("to make it up", 1)
         self.call("check", "w")
 
-    # contract 632, 633
+    # contract 608, 609
     def test_a_warning_is_dismissed_and_skipped_dates_are_named(self) -> None:
         self.night(1, STOPPED, code=143)
         self.night(2)
@@ -93,7 +93,7 @@ class NightReports(fleets.FleetTest):
             "skipped the run for 2027-03-03"])
         self.assertEqual(runs[2]["skipped_since"][:10], "2027-03-03")
 
-    # contract 631
+    # contract 607
     def test_a_job_that_reports_progress_and_hangs_is_late(self) -> None:
         self.night(1)
         self.set_clock(2)
@@ -113,7 +113,7 @@ class NightReports(fleets.FleetTest):
         self.assertIn("leasehold run b/LINE --afresh --due 2027-03-01",
                       self.call("check", code=1).out)
 
-    # contract 634
+    # contract 610
     def test_check_names_the_cancel_that_frees_later_nights(self) -> None:
         self.night(1, FAILS, "--missed", "all", code=3)
         self.assertNotIn("cancel", self.call("check", code=2).out)
@@ -124,7 +124,7 @@ class NightReports(fleets.FleetTest):
                          ["2027-03-02", "2027-03-03"])
         self.call("check")
 
-    # contract 636, 638
+    # contract 612, 614
     def test_damaged_due_times_are_refused_until_a_reset(self) -> None:
         self.night(1)
         self.world.sql(

@@ -56,7 +56,7 @@ struct series_fixture : c_fixture {
 
 BOOST_FIXTURE_TEST_SUITE(series_suite, series_fixture)
 
-// contract 623
+// contract 602
 BOOST_AUTO_TEST_CASE(the_date_is_in_the_zone_of_the_schedule) {
   std::int64_t due = 0;
   BOOST_TEST(ok(leasehold_due(job, &due)));
@@ -68,7 +68,7 @@ BOOST_AUTO_TEST_CASE(the_date_is_in_the_zone_of_the_schedule) {
   BOOST_TEST(grant->date == "");
 }
 
-// contract 620
+// contract 599
 BOOST_AUTO_TEST_CASE(a_series_finishes_a_night_that_was_cut_short) {
   run_earlier(1, LEASEHOLD_ABANDONED);
   BOOST_TEST(next_date() == before(1));
@@ -84,7 +84,7 @@ BOOST_AUTO_TEST_CASE(a_series_finishes_a_night_that_was_cut_short) {
   BOOST_TEST(!has_sequel());
 }
 
-// contract 620
+// contract 599
 BOOST_AUTO_TEST_CASE(the_time_of_the_call_follows_a_failure_of_the_earlier) {
   run_earlier(1, LEASEHOLD_ABANDONED);
   BOOST_TEST(next_date() == before(1));
@@ -93,7 +93,7 @@ BOOST_AUTO_TEST_CASE(the_time_of_the_call_follows_a_failure_of_the_earlier) {
   BOOST_TEST(next_date() == present);
 }
 
-// contract 620
+// contract 599
 BOOST_AUTO_TEST_CASE(all_missed_times_run_until_one_fails) {
   run_earlier(3, LEASEHOLD_FINISHED);
   terms.missed = "all";
@@ -107,7 +107,7 @@ BOOST_AUTO_TEST_CASE(all_missed_times_run_until_one_fails) {
   }
 }
 
-// contract 621
+// contract 600
 BOOST_AUTO_TEST_CASE(a_stop_a_dry_run_and_a_loss_have_no_sequel) {
   run_earlier(2, LEASEHOLD_FINISHED);
   terms.missed = "all";
@@ -123,7 +123,7 @@ BOOST_AUTO_TEST_CASE(a_stop_a_dry_run_and_a_loss_have_no_sequel) {
   BOOST_TEST(!has_sequel());
 }
 
-// contract 621
+// contract 600
 BOOST_AUTO_TEST_CASE(the_stop_of_a_job_that_finishes_cancels_its_sequel) {
   run_earlier(1, LEASEHOLD_ABANDONED);
   BOOST_TEST(next_date() == before(1));
@@ -134,7 +134,7 @@ BOOST_AUTO_TEST_CASE(the_stop_of_a_job_that_finishes_cancels_its_sequel) {
   BOOST_TEST(!has_sequel());
 }
 
-// contract 622
+// contract 601
 BOOST_AUTO_TEST_CASE(one_job_gives_an_earlier_night_up_and_warns_once) {
   run_earlier(1, LEASEHOLD_ABANDONED);
   BOOST_REQUIRE(ok(leasehold_watch_log(&descriptors.emplace_back())));
@@ -151,7 +151,7 @@ BOOST_AUTO_TEST_CASE(one_job_gives_an_earlier_night_up_and_warns_once) {
   BOOST_TEST(warnings == 1);
 }
 
-// contract 622
+// contract 601
 BOOST_AUTO_TEST_CASE(missed_needs_a_known_word_a_period_and_a_series) {
   auto code_for = [this](const char* missed) {
     terms.missed = missed;

@@ -28,7 +28,7 @@ test('every and once succeed one time', async t => {
   }
 });
 
-// contract 620, 623
+// contract 599, 602
 test('missed times run first, each with its date, until one fails', async t => {
   const leases = await client(t);
   const options = { every: 'CRON_TZ=Asia/Tokyo 0 2 29 2 *', missed: 'all' };
@@ -45,7 +45,7 @@ test('missed times run first, each with its date, until one fails', async t => {
   assert.deepEqual(dates, [missed[0], missed[1], missed[1], missed[2]]);
 });
 
-// contract 620
+// contract 599
 test('a night that was cut short is finished first, and no failure is lost', async t => {
   const leases = await client(t);
   await leasehold('run', 'cut', '--due', '2020-02-29', '--', 'sh', '-c',

@@ -56,7 +56,7 @@ class Nights(HolderTest):
         with self.assertLogs("leasehold"):
             self.assertIsNone(self.night(FIRST, discard=True))
 
-    # contract 625
+    # contract 604
     def test_a_night_whose_checkpoint_was_dropped_needs_again(self):
         self.night(FIRST, fails=True)
         with self.assertLogs("leasehold"):

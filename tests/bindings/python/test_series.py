@@ -70,7 +70,7 @@ class SeriesTest(HolderTest):
 
 
 class Blocking(SeriesTest):
-    # contract 620
+    # contract 599
     def test_a_night_that_was_cut_short_is_finished_first(self):
         self.cut_short()
         states = []
@@ -79,7 +79,7 @@ class Blocking(SeriesTest):
         self.assertIs(self.call(), False)
         self.assertEqual(self.dates, [LAST, PRESENT])
 
-    # contract 620
+    # contract 599
     def test_an_earlier_failure_is_raised_after_the_later_run(self):
         self.cut_short()
         self.assertRaises(OSError, self.call, lambda _: fail(OSError("x")))
@@ -87,7 +87,7 @@ class Blocking(SeriesTest):
         self.assertEqual(self.dates, [LAST, PRESENT])
         self.assertRegex(*self.warnings(), f"{LAST} has failed with OSError,")
 
-    # contract 620
+    # contract 599
     def test_neither_of_two_failures_is_lost(self):
         def later(_):
             try:
@@ -101,7 +101,7 @@ class Blocking(SeriesTest):
         self.assertIn("OSError: the first\n",
                       traceback.format_exception(caught.exception))
 
-    # contract 620
+    # contract 599
     def test_neither_a_clean_exit_nor_its_own_falsehood_hides_a_failure(self):
         class Empty(Exception):
             def __len__(self):
@@ -111,7 +111,7 @@ class Blocking(SeriesTest):
         self.assertRaises(Empty, self.call, lambda _: fail(Empty()),
                           lambda job: (job.complete(), sys.exit()))
 
-    # contract 626
+    # contract 605
     def test_an_iterator_that_is_used_up_fails_the_later_run(self):
         self.succeed(OLDER)
         rows = iter(range(2))
@@ -131,7 +131,7 @@ class Blocking(SeriesTest):
         self.cut_short()
         self.assertRaises(OSError, self.call, work, work)
 
-    # contract 620
+    # contract 599
     def test_all_missed_nights_run_until_one_fails(self):
         self.succeed(OLDEST)
         with self.assertRaises(OSError):
@@ -152,7 +152,7 @@ class Blocking(SeriesTest):
             self.assertIs(self.call(), True)
         self.assertEqual(self.dates, [LAST])
 
-    # contract 621
+    # contract 600
     def test_an_interruption_ends_the_call(self):
         self.succeed(OLDER)
         for problem in (KeyboardInterrupt(), leasehold.Interrupted(),
@@ -161,13 +161,13 @@ class Blocking(SeriesTest):
                 self.call(lambda _: fail(problem), missed="all")
         self.assertEqual(self.dates, [LAST] * 4)
 
-    # contract 621
+    # contract 600
     def test_an_exit_that_fails_the_earlier_run_ends_the_call(self):
         self.cut_short()
         self.assertRaises(SystemExit, self.call, lambda _: sys.exit(1))
         self.assertEqual(self.dates, [LAST])
 
-    # contract 621
+    # contract 600
     def test_an_exit_after_a_success_tells_what_is_left(self):
         self.cut_short()
         with self.assertRaises(SystemExit):
@@ -176,7 +176,7 @@ class Blocking(SeriesTest):
         self.assertIs(self.call(), True)
         self.assertEqual(self.dates, [LAST, PRESENT])
 
-    # contract 621
+    # contract 600
     def test_a_stop_ends_the_call_even_after_a_success(self):
         self.cut_short()
         with self.assertRaises(leasehold.Interrupted):
@@ -186,7 +186,7 @@ class Blocking(SeriesTest):
             self.call(lambda job: (self.leases.stop(), job.complete()))
         self.assertEqual(self.dates, [LAST, LAST])
 
-    # contract 621
+    # contract 600
     def test_a_loss_ends_the_call(self):
         self.cut_short()
         with self.assertRaises(leasehold.LeaseLost):
@@ -194,7 +194,7 @@ class Blocking(SeriesTest):
                                    job.checkpoint(1))[1])
         self.assertEqual(self.dates, [LAST])
 
-    # contract 621
+    # contract 600
     def test_a_pause_ends_the_call(self):
         self.cut_short()
         with self.assertRaises(leasehold.Interrupted):
@@ -203,7 +203,7 @@ class Blocking(SeriesTest):
                 job.sleep(LONG))[1])
         self.assertEqual(self.dates, [LAST])
 
-    # contract 621
+    # contract 600
     def test_a_dry_run_and_a_retirement_end_the_call(self):
         self.succeed(OLDEST)
         self.assertIs(self.call(missed="all", dry_run=True), True)
@@ -215,7 +215,7 @@ class Asynchronous(Blocking):
     def run_with(self, fn, **options):
         return asyncio.run(self.leases.run_async("w", fn, **options))
 
-    # contract 621
+    # contract 600
     def test_a_cancellation_ends_the_call_even_if_the_cleanup_fails(self):
         async def cancelled(_):
             asyncio.current_task().cancel()
@@ -232,7 +232,7 @@ class Asynchronous(Blocking):
         self.assertRaises(OSError, self.call, with_bad_cleanup)
         self.assertEqual(self.dates, [LAST, LAST])
 
-    # contract 620
+    # contract 599
     def test_a_timeout_of_the_work_is_a_plain_failure(self):
         async def slow(_):
             async with asyncio.timeout(0):
@@ -244,7 +244,7 @@ class Asynchronous(Blocking):
 
 
 class OtherRules(SeriesTest):
-    # contract 622
+    # contract 601
     def test_a_block_refuses_all_and_names_run(self):
         async def main():
             async with self.leases.hold("w", every="day", missed="all"):
@@ -254,7 +254,7 @@ class OtherRules(SeriesTest):
                 "w", every="day", missed="all").__enter__):
             self.assertRaisesRegex(leasehold.Error, "to leases.run ", enter)
 
-    # contract 622
+    # contract 601
     def test_a_block_gives_up_an_earlier_night_and_warns_once(self):
         self.cut_short()
         with self.assertLogs("leasehold") as log:
@@ -262,7 +262,7 @@ class OtherRules(SeriesTest):
                 self.assertEqual((job.date, job.state), (PRESENT, None))
         self.assertEqual(sum("gives up" in x for x in log.output), 1)
 
-    # contract 622
+    # contract 601
     def test_a_failed_night_is_given_up_on_standard_error(self):
         told = self.output_of(f"""
             logging.root.handlers.clear()
@@ -276,7 +276,7 @@ class OtherRules(SeriesTest):
         self.assertEqual(told.count("gives up"), 1, told)
         self.assertRegex(told, f"gives up.*\n(.*\n)*{PRESENT}\n")
 
-    # contract 626
+    # contract 605
     def test_a_failure_that_leaves_its_transaction_open_ends_the_call(self):
         def work(job):
             job.checkpoint_in(db, 1)
@@ -300,7 +300,7 @@ class OtherRules(SeriesTest):
                                    "w", self.fail, **options)
         self.assertRaises(TypeError, self.call, missed=True)
 
-    # contract 621
+    # contract 600
     def test_a_signal_between_two_runs_ends_the_call(self):
         def hold(*work, own=self.leases.hold, **options):
             if self.dates:
@@ -316,7 +316,7 @@ class OtherRules(SeriesTest):
         self.assertEqual((self.dates, handler.call_count), ([LAST], 1))
         self.assertIs(signal.getsignal(signal.SIGTERM), handler)
 
-    # contract 621
+    # contract 600
     def test_a_ctrl_c_that_the_work_catches_ends_the_call(self):
         def work(job):
             with suppress(KeyboardInterrupt):
@@ -336,7 +336,7 @@ class OtherRules(SeriesTest):
                                    missed="all")
         self.assertEqual(self.dates, [])
 
-    # contract 624
+    # contract 603
     def test_the_time_is_that_of_the_call_while_the_store_opens(self):
         faketime = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
         if not faketime:
@@ -355,7 +355,7 @@ class OtherRules(SeriesTest):
             FAKETIME_DONT_FAKE_MONOTONIC="1", TZ=worlds.NOON), "1\n")
 
 
-# contract 623
+# contract 602
 class Dates(SeriesTest):
     def test_the_date_is_in_the_zone_of_the_schedule(self):
         with self.leases.hold("w", every=LEAP_DAYS) as job:

@@ -7,7 +7,7 @@
 // fail, and an operator cancels, triggers and makes up. The clock jumps over
 // the times at which nothing runs. oracle.hpp judges what has happened.
 //
-// contract 645-648
+// contract 616-619
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/schedule/due_text.hpp"
 
