@@ -113,8 +113,9 @@ add_simulation(fleet.late_grant simulate --scene fleet --seeds 270204280-2702042
 # In these, a holder dies just after it has cleared a checkpoint, a checkpoint of
 # a former zone is dropped, a date has succeeded in a former zone, a repeat by
 # hand outlasts its zone, a start is given back after its note, a job returns
-# from cron to its pool, and a zone changes in mid-run.
-foreach(seed 74 76 95 85 217 241 354)
+# from cron to its pool, a zone changes in mid-run, and an expression changes
+# behind a dropped checkpoint.
+foreach(seed 74 76 95 85 217 241 354 362)
   add_simulation(calendar.seed_${seed} simulate --scene calendar --seeds ${seed})
 endforeach()
 add_simulation(short simulate --seeds 521-540)

@@ -15,7 +15,7 @@ namespace {
 /// A run that was cut short counts as going on for this long.
 constexpr duration resume_tolerance = std::chrono::minutes{5};
 constexpr std::uint32_t most_counted_skips = 100;
-/// How many successes around a time are looked at for one in its period.
+/// How many stored times around a time are looked at for one in its period.
 constexpr std::size_t most_nearby_times = 100;
 
 const unit_ledger& ledger_in(const unit_past& past) {
@@ -85,7 +85,7 @@ bool open_times::is_before_change(store_time time) const {
 }
 
 std::optional<store_time>
-open_times::success_in_period_of(store_time time) const {
+open_times::other_in_period_of(store_time time, const time_set& all) const {
   // This calendar's zone says nothing of the period of another calendar's time.
   if (!times_.has(time))
     return std::nullopt;
@@ -95,9 +95,9 @@ open_times::success_in_period_of(store_time time) const {
   auto margin = after - before > std::chrono::days{1} ? std::chrono::days{1}
                                                       : duration::zero();
   std::vector<store_time> near;
-  for (auto done = ledger_.done.last_until(after + margin);
+  for (auto done = all.last_until(after + margin);
        done && *done >= before - margin && near.size() < most_nearby_times;
-       done = ledger_.done.last_until(*done - duration{1}))
+       done = all.last_until(*done - duration{1}))
     near.push_back(*done);
   // The closer the times of a calendar are, the shorter is the period.
   std::ranges::sort(near, {}, [time](store_time x) { return abs(x - time); });
@@ -111,14 +111,17 @@ open_times::success_in_period_of(store_time time) const {
 
 std::optional<store_time>
 open_times::success_in_place_of(store_time time) const {
-  return is_before_change(time) ? last_done_ : success_in_period_of(time);
+  return is_before_change(time) ? last_done_
+                                : other_in_period_of(time, ledger_.done);
 }
 
 store_time open_times::from(store_time time, bool skips_done) const {
   if (after_change_ && is_before_change(time))
     time = *after_change_;
   while (ledger_.dropped.contains(time) || time == ledger_.cancelled
-         || (skips_done && (is_done(time) || success_in_period_of(time))))
+         || other_in_period_of(time, ledger_.dropped)
+         || (skips_done
+             && (is_done(time) || other_in_period_of(time, ledger_.done))))
     time = times_.next(time);
   return time;
 }

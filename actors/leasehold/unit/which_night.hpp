@@ -49,7 +49,9 @@ public:
 private:
   bool is_before_change(store_time time) const;
 
-  std::optional<store_time> success_in_period_of(store_time time) const;
+  /// A time of another calendar that is in `all`, and in the period of `time`.
+  std::optional<store_time> other_in_period_of(store_time time,
+                                               const time_set& all) const;
 
   const calendar& times_;
   const unit_past& past_;
