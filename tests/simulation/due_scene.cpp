@@ -365,6 +365,7 @@ private:
     // worker may then start after a successor, and the store refuses it.
     auto counts = !at.is_dead && record_of(due.first).number == number;
     if (counts) {
+      note_changed_time(due);
       check_turn(due, number, job.info.is_triggered);
       check_start(due, number);
     }
@@ -432,6 +433,23 @@ private:
                        + ", the run due at " + internal::rfc3339(due.second)
                        + ' ' + text + "; its history:"
                        + record_of(due.first).history.value_or(""));
+  }
+
+  /// A changed schedule may have a later time in a night that was given up.
+  /// That time has its own attempts, once, and they go on from the night's
+  /// checkpoint under its former time.
+  void note_changed_time(const key& due) {
+    auto later = wanted_.fleet.schedule->next(due.second);
+    auto& x = failed_[due];
+    auto most = wanted_.failures.attempts;
+    auto is_over
+      = cancelled_.contains(due) || (most != 0 && x.runs.size() >= most);
+    if (!is_over || later / day_us != due.second / day_us
+        || later > outside().store_time()
+        || !renewed_.emplace(due.first, later).second)
+      return;
+    x = {.stored = x.stored};
+    cancelled_.erase(due);
   }
 
   /// Checks that the run `due` was not cancelled, and that a trigger discards
@@ -605,6 +623,8 @@ private:
   std::map<key, failures> failed_;
   std::set<key> done_;
   std::set<key> cancelled_;
+  /// The times that have given an earlier one new attempts.
+  std::set<key> renewed_;
   /// The units that were triggered tonight, and whether the trigger may discard
   /// a checkpoint.
   std::map<std::string, bool> triggered_;

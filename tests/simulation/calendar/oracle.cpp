@@ -213,7 +213,8 @@ private:
         has_come |= rule.start(own) <= work.at;
         has_date |= rule.date(own) == work.date;
       }
-    expect(has_come, "time", own, "runs before it is due");
+    // An operator may name a date that has come in any zone.
+    expect(has_come || work.is_by_hand, "time", own, "runs before it is due");
     // The zone of a former rule may be forgotten.
     expect(has_date || job_.rules.size() > 1, "time", own,
            "has the date " + work.date);
