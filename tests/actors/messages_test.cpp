@@ -293,13 +293,13 @@ BOOST_AUTO_TEST_CASE(what_stays_in_the_process_could_be_read_back_too) {
     check_wire<6>(
       work_result{ec::work_failed, "x", "", release_reason::stop, note, exit});
   check_wire<1>(internal::slot_stop{stop_mode::now});
-  check_wire<10>(run_work{"w", true, duration{1}, duration{2}, 3, duration{4},
-                          5, 6, "day", true});
+  check_wire<11>(run_work{"w", true, duration{1}, duration{2}, 3, duration{4},
+                          5, 6, "day", true, fleet::missed_mode::all});
   check_wire<2>(stop_runs{4, stop_mode::now});
   check_wire<2>(run_result{exit_mode::retired, 5});
   check_wire<5>(elect{"w", true, duration{1}, duration{2}, 3});
   check_wire<2>(resign{4, stop_mode::drain});
-  check_wire<2>(replace_work_ids{{"v", "w"}, stop_mode::now});
+  check_wire<3>(replace_work_ids{{"v", "w"}, stop_mode::now, 7});
   check_wire<2>(replaced_work_ids{2, 3});
   check_wire<1>(internal::remove_work{{"v", "w"}});
   check_wire<0>(run_pool{});
@@ -320,7 +320,8 @@ BOOST_AUTO_TEST_CASE(what_stays_in_the_process_could_be_read_back_too) {
   check_wire<2>(internal::slot_recall{ec::paused, "w"});
   check_wire<4>(internal::slot_is{11, internal::unit_phase::dead});
   check_wire<5>(internal::slot_sleeps{12, duration{13}, ec::not_due});
-  check_wire<8>(internal::run_report{tok, ec::fenced, ec::lease_expired, "x",
+  // A RUNNER adds the sequel to the report that it has got.
+  check_wire<9>(internal::run_report{tok, ec::fenced, ec::lease_expired, "x",
                                      exit_mode::retired, ec::fenced,
                                      ec::cancelled, release_reason::stop});
 }
@@ -352,6 +353,7 @@ BOOST_AUTO_TEST_CASE(what_is_asked_of_a_fleet_arrives_whole) {
                            .failed_after = duration{6},
                            .missed_us = 7,
                            .is_named = true});
+  check_wire(run_note{.given_up_us = 1, .every = duration{2}});
   check_wire(run_note{.is_afresh = true,
                       .list = 1,
                       .is_removed = true,
@@ -372,8 +374,8 @@ BOOST_AUTO_TEST_CASE(what_is_asked_of_a_fleet_arrives_whole) {
   check_wire<2>(resume_report{{wanted}, {wanted, wanted}});
   check_wire<8>(handover_request{
     {"w"}, "a", "b", "by", "why", duration{1}, duration{2}, duration{3000}});
-  check_wire<9>(trigger_request{
-    "w", "by", "why", true, duration{1}, {"v"}, "p", "t", true});
+  check_wire<10>(trigger_request{
+    "w", "by", "why", true, duration{1}, {"v"}, "p", "t", true, true});
   check_wire<6>(reset_request{"w", "by", "why", {"u", "v"}, "p", true});
   check_wire<3>(
     reset_report{true, 1, {{"w", ec::lease_held, "held", true, 2}}});

@@ -43,7 +43,7 @@ BOOST_AUTO_TEST_CASE(a_run_without_options_implies_nothing) {
 BOOST_AUTO_TEST_CASE(every_keeps_its_expression_and_names_the_present_period) {
   auto spec = spec_of({.every = nightly});
   const auto& period = std::get<when::each_period>(spec.when);
-  BOOST_TEST(period.expression == nightly);
+  BOOST_TEST(period.times.text() == "0 2 * * * UTC");
   BOOST_TEST((period.present.due == midnight + 2h));
   BOOST_TEST((spec.limits.late_after == 26h + 24min));
   BOOST_TEST(spec.state.is_afresh());

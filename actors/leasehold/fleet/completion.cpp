@@ -47,8 +47,7 @@ completion union_of(const completion& x, const completion& y) {
 } // namespace
 
 void completion::trim() {
-  std::erase_if(gaps,
-                [this](store_time x) { return x <= horizon || x > until; });
+  std::erase_if(gaps, [this](store_time x) { return x <= horizon; });
   while (gaps.size() > most_gaps)
     horizon = gaps.extract(gaps.begin()).value();
 }

@@ -4,6 +4,7 @@
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/member/membership.hpp"
+#include "leasehold/schedule/same_period.hpp"
 #include "leasehold/support/request_id.hpp"
 
 #include <algorithm>
@@ -22,11 +23,16 @@ constexpr int most_searched_times = 1000;
 
 using attainments = std::vector<const internal::attainment*>;
 
-/// The time of a schedule that stands for a time of an earlier schedule.
-internal::store_time nearest_time(const schedule& times,
-                                  internal::store_time time) {
-  auto before = internal::latest_due(times, time);
-  auto after = internal::next_due(times, time);
+/// The time of a schedule that stands for a time of the schedule `former`: the
+/// one in its period, or else the nearest.
+internal::store_time time_in_place_of(internal::store_time time,
+                                      const std::string& former,
+                                      const internal::calendar& times) {
+  auto known = internal::calendar::from_text(former).value_or(times);
+  if (auto own = internal::same_period{known, time, times}.time_in_it())
+    return *own;
+  auto before = times.latest(time);
+  auto after = times.next(time);
   return time - before <= after - time ? before : after;
 }
 
@@ -37,29 +43,23 @@ completion completion_in(const std::optional<pool_record>& stored,
     return {};
   auto result = stored->done;
   if (times && times->text() != stored->schedule)
-    for (auto gap : stored->done.gaps)
-      result.gaps.insert(nearest_time(*times, gap));
+    for (auto gap : std::exchange(result.gaps, {}))
+      result.gaps.insert(
+        time_in_place_of(gap, stored->schedule, internal::calendar{*times}));
   result.trim();
   return result;
-}
-
-/// Whether the unit has had no success for `due`, nor for a time of an earlier
-/// schedule that stands for it.
-bool has_gap_at(const internal::attainment& x, const schedule& times,
-                internal::store_time due) {
-  if (!x.lacks(due))
-    return false;
-  auto half = (internal::next_due(times, due) - due) / 2;
-  auto other = x.done.last_until(due + half);
-  return !other || nearest_time(times, *other) != due;
 }
 
 /// Adds the gaps to `found`, for a pool with `missed: all`.
 void find_gaps(completion& found, const completion& stored,
                const schedule& times, const attainments& units) {
+  // A success in a forgotten zone may belong to the next period, so it closes
+  // no gap that is known.
   auto look_at = [&](internal::store_time due) {
-    if (std::ranges::any_of(
-          units, [&](auto* x) { return has_gap_at(*x, times, due); }))
+    auto is_known = stored.gaps.contains(due);
+    if (std::ranges::any_of(units, [&](auto* x) {
+          return x->lacks(due) && !x->has_stand_in(times, due, is_known);
+        }))
       found.gaps.insert(due);
   };
   std::ranges::for_each(stored.gaps, look_at);

@@ -2,6 +2,7 @@
 #include "leasehold/unit/attainment.hpp"
 
 #include "leasehold/unit/done.hpp"
+#include "leasehold/unit/which_night.hpp"
 
 namespace leasehold::internal {
 
@@ -23,7 +24,33 @@ bool owes_nothing(const unit_facts& facts, const next_run& plan,
              || facts.success.began >= known.tried);
 }
 
+/// Whether the unit has run for earlier times, but no success stands for `due`.
+/// So it is if a change of the schedule has passed over that time.
+bool has_passed_over(const unit_facts& facts, const fleet::schedule& times,
+                     store_time due) {
+  const auto& past = facts.past;
+  if (!past.ledger || past.ledger->done.all.empty() || past.off_list
+      || (past.last && !past.last->due) || is_done(past, due))
+    return false;
+  const calendar own{times};
+  return !open_times{own, past, facts.now + most_ahead}.success_in_place_of(
+    due);
+}
+
 } // namespace
+
+bool attainment::has_stand_in(const fleet::schedule& times, store_time due,
+                              bool needs_zone) const {
+  const internal::calendar own{times};
+  const unit_past past{.ledger
+                       = unit_ledger{.done = done, .calendar = calendar}};
+  // With the epoch as its limit, it looks for no change of the calendar.
+  auto other = open_times{own, past, {}}.success_in_period_of(due);
+  if (!other || !needs_zone)
+    return other.has_value();
+  auto known = internal::calendar::from_text(calendar);
+  return known && known->has(*other);
+}
 
 attainment attainment_of(const fleet::options& pool, const unit_facts& facts,
                          const next_run& plan) {
@@ -35,12 +62,15 @@ attainment attainment_of(const fleet::options& pool, const unit_facts& facts,
                                  : facts.success.began,
                .has_succeeded = facts.success.began.has_value(),
                .has_missed = known.missed.has_value()};
-  if (auto latest = latest_due(*pool.schedule, facts.now); owes_nothing(
-        facts, plan, known, {latest, next_due(*pool.schedule, facts.now)}))
+  const auto& times = *pool.schedule;
+  if (auto latest = latest_due(times, facts.now);
+      owes_nothing(facts, plan, known, {latest, next_due(times, facts.now)})
+      && !has_passed_over(facts, times, latest))
     x.reached = latest;
   if (pool.missed == fleet::missed_mode::all && ledger
       && !ledger->done.all.empty()) {
     x.done = ledger->done;
+    x.calendar = ledger->calendar;
     x.start = known.settled.empty() ? x.done.all.front().first
                                     : known.settled.front().first;
     x.start = std::max(x.start, ledger->horizon.value_or(x.start));

@@ -19,12 +19,20 @@ struct attainment {
   /// has succeeded for those in `done`.
   store_time start = {};
   time_set done = {};
+  /// See unit_ledger::calendar.
+  std::string calendar = {};
 
   /// Whether the unit has gone on from the time `due` without a success.
   bool lacks(store_time due) const {
-    return due > start && !done.all.empty() && due < done.all.back().last()
+    return due > start && !done.all.empty()
+           && (due < done.all.back().last() || due < reached)
            && !done.contains(due);
   }
+
+  /// Whether a success under an earlier schedule stands for the time `due` of
+  /// `times`. With `needs_zone`, the zone of that schedule must be known.
+  bool has_stand_in(const fleet::schedule& times, store_time due,
+                    bool needs_zone) const;
 };
 
 /// `plan` is what `plan_run` has made of `facts`.

@@ -106,6 +106,30 @@ std::optional<store_time> untold_discard(const planned_run& plan,
                                                               : std::nullopt;
 }
 
+/// A ledger keeps only the zone of its newest calendar. So when it gives up the
+/// calendar `former`, the times that were run ahead of their turn become those
+/// of the new one.
+void carry_over_later_times(unit_ledger& ledger, const std::string& former) {
+  constexpr int most_times = 100;
+  auto before = calendar::from_text(former);
+  auto after = calendar::from_text(ledger.calendar);
+  if (!before || !after || !ledger.owed || before->has_same_times(*after))
+    return;
+  for (auto* all : {&ledger.done, &ledger.dropped}) {
+    std::vector<store_time> later;
+    for (auto time = all->last_until(store_time::max());
+         time && time > ledger.owed && std::ssize(later) < most_times;
+         time = all->last_until(*time - duration{1}))
+      if (before->has(*time))
+        later.push_back(*time);
+    for (auto time : later)
+      all->erase({time, time});
+    for (auto time : later)
+      all->insert(
+        same_period{*before, time, *after}.time_in_it().value_or(time));
+  }
+}
+
 /// `from` is the run that the checkpoint is from, once this one has begun.
 void set_ledgers(run_beginning& run, const run_spec& spec,
                  const planned_run& plan, const granted_run& grant,
@@ -136,6 +160,8 @@ void set_ledgers(run_beginning& run, const run_spec& spec,
   ledger.succeed(spec.state.resumes_any() ? time_if_set(run.note.due_us)
                                           : from.due,
                  !spec.state.is_afresh());
+  if (ledger.calendar != past.ledger->calendar)
+    carry_over_later_times(ledger, past.ledger->calendar);
   run.ledger_after_success = encode_ledger(std::move(ledger));
 }
 

@@ -2,7 +2,7 @@
 //
 // The step of `plan_run` for what must come before a due run: the pool in
 // `after`, and then the list of units.
-#include "leasehold/unit/plan_draft.hpp"
+#include "leasehold/unit/which_night.hpp"
 
 #include <algorithm>
 
@@ -10,10 +10,21 @@ namespace leasehold::internal {
 
 namespace {
 
+/// The time for which the other pool must be complete. If both pools have
+/// changed to the same schedule, a pending time moves with them.
+std::optional<store_time> time_to_follow(const plan_draft& plan,
+                                         const fleet::followed_pool& other) {
+  const auto& own = plan.rules.pool.schedule;
+  if (!plan.due || !own || !other.times || own->id() != other.times->id())
+    return plan.due;
+  return time_in_period(plan.facts.past, calendar{*own}, *plan.due);
+}
+
 prerequisite first_missing(const plan_draft& plan) {
   const auto& facts = plan.facts;
   if (!plan.rules.pool.after.empty()
-      && (facts.followed == nullptr || !facts.followed->allows(plan.due)))
+      && (facts.followed == nullptr
+          || !facts.followed->allows(time_to_follow(plan, *facts.followed))))
     return prerequisite::other_pool;
   // A pool without due times has this limit only while it awaits a list.
   return facts.listed_until && (!plan.due || plan.due > facts.listed_until)

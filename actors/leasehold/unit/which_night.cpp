@@ -47,6 +47,18 @@ std::optional<same_period> foreign_period(const unit_past& past,
   return same_period{times, due, times};
 }
 
+/// As `foreign_period`, for a time that has not succeeded.
+std::optional<same_period> period_of_open_time(const unit_past& past,
+                                               store_time due,
+                                               const calendar& times) {
+  const auto& ledger = ledger_in(past);
+  // A run for a named time stores no calendar.
+  auto has_own
+    = due == ledger.unfinished_time() && !ledger.origin.calendar.empty();
+  return foreign_period(
+    past, has_own ? ledger.origin.calendar : ledger.calendar, due, times);
+}
+
 /// Whether the last run has failed by a fault of its work. A first crash and a
 /// lost lease do not count.
 bool has_work_failed(const plan_draft& plan, const history_entry& run) {
@@ -111,8 +123,7 @@ open_times::other_in_period_of(store_time time, const time_set& all) const {
 
 std::optional<store_time>
 open_times::success_in_place_of(store_time time) const {
-  return is_before_change(time) ? last_done_
-                                : other_in_period_of(time, ledger_.done);
+  return is_before_change(time) ? last_done_ : success_in_period_of(time);
 }
 
 store_time open_times::from(store_time time, bool skips_done) const {
@@ -120,8 +131,7 @@ store_time open_times::from(store_time time, bool skips_done) const {
     time = *after_change_;
   while (ledger_.dropped.contains(time) || time == ledger_.cancelled
          || other_in_period_of(time, ledger_.dropped)
-         || (skips_done
-             && (is_done(time) || other_in_period_of(time, ledger_.done))))
+         || (skips_done && (is_done(time) || success_in_period_of(time))))
     time = times_.next(time);
   return time;
 }
@@ -149,28 +159,28 @@ bool was_cut_short(const plan_draft& plan, bool at_any_age) {
          && (at_any_age || is_recent(plan, *last));
 }
 
+store_time time_in_period(const unit_past& past, const calendar& times,
+                          store_time due) {
+  auto period
+    = times.has(due) ? std::nullopt : period_of_open_time(past, due, times);
+  return period ? period->time_in_it().value_or(due) : due;
+}
+
 night choose_night(const plan_draft& plan, const calendar& times, bool runs_all,
                    store_time owed, store_time now) {
   const auto& past = plan.facts.past;
   const auto& ledger = ledger_in(past);
   auto begun = ledger.unfinished_time();
-  auto period_of = [&](store_time due) {
-    // A run for a named time stores no calendar.
-    auto has_own = due == begun && !ledger.origin.calendar.empty();
-    return foreign_period(
-      past, has_own ? ledger.origin.calendar : ledger.calendar, due, times);
-  };
   auto latest = times.latest(now);
   night chosen{latest, latest};
   if (owed <= now) {
-    auto period = times.has(owed) ? std::nullopt : period_of(owed);
-    auto own = period ? period->time_in_it().value_or(owed) : owed;
+    auto own = time_in_period(past, times, owed);
     if (runs_all || own >= latest)
       chosen = {owed, own};
   }
   auto would_repeat = past.unfinished_since && !ledger.origin.calendar.empty();
   if (begun && begun != chosen.due && (would_repeat || begun == owed))
-    if (auto period = period_of(*begun);
+    if (auto period = period_of_open_time(past, *begun, times);
         period && period->has(chosen.stands_for))
       chosen.due = *begun;
   return chosen;

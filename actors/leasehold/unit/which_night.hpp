@@ -38,6 +38,11 @@ public:
   /// period, or the newest one, if that is later.
   std::optional<store_time> success_in_place_of(store_time time) const;
 
+  /// As `success_in_place_of`, but only a success in the period of `time`.
+  std::optional<store_time> success_in_period_of(store_time time) const {
+    return other_in_period_of(time, ledger_.done);
+  }
+
   /// `time` if it is open, or else the next time of the calendar that is.
   /// Without `skips_done`, successes after the unit's place do not count.
   store_time from(store_time time, bool skips_done = true) const;
@@ -70,6 +75,11 @@ bool is_recent(const plan_draft& plan, const history_entry& run);
 /// moved, or had its holder not crashed a single time. It must be recent too,
 /// unless `at_any_age`.
 bool was_cut_short(const plan_draft& plan, bool at_any_age = false);
+
+/// The time of `times` in the period of `due`, which may be from an earlier
+/// calendar of the unit. It is `due` itself if that period has none.
+store_time time_in_period(const unit_past& past, const calendar& times,
+                          store_time due);
 
 /// A time to run for.
 struct night {
