@@ -18,6 +18,17 @@ namespace {
 constexpr std::size_t marks_at_once = 200;
 constexpr duration mark_retry = 500ms;
 
+internal::unit_ledger ledger_for_mark(const backend::row& record,
+                                      const prior& found,
+                                      const internal::next_run& plan,
+                                      const backend::listing& got) {
+  auto x = internal::ledger_of(record, found, internal::to_time(got.now_us));
+  // The schedule may change while the unit still owes its first time.
+  if (plan.times && x.calendar.empty() && x.done.all.empty())
+    x.calendar = plan.times->text();
+  return x;
+}
+
 } // namespace
 
 void planner::probe_history() {
@@ -153,8 +164,7 @@ void planner::write_history_mark(const token& tok, const prior& found) {
       execute_with_retries(
         {is_needed ? internal::release_with_history_mark(
            tok, exit, plan.note,
-           internal::ledger_of(*record, {{}, exit, {}, reason},
-                               internal::to_time(got.now_us)))
+           ledger_for_mark(*record, {{}, exit, {}, reason}, plan, got))
                    : internal::undo(tok, exit)},
         {.limit = std::min(how_.ttl, internal::longest_release_wait)},
         [this, tok, note = plan.note](auto& outcomes) mutable {

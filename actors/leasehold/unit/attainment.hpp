@@ -25,7 +25,7 @@ struct attainment {
   /// Whether the unit has gone on from the time `due` without a success.
   bool lacks(store_time due) const {
     return due > start && !done.all.empty()
-           && (due < done.all.back().last() || due < reached)
+           && (due < done.all.back().last() || due <= reached)
            && !done.contains(due);
   }
 

@@ -45,7 +45,10 @@ store_time same_period::first_after() const {
 }
 
 std::optional<store_time> same_period::time_in_it() const {
-  auto time = other_.latest(first_after() - duration{1});
+  auto time = first_after();
+  // In a zone further east, a later period may have begun before the due time.
+  while (length_ && number_of(*length_, other_, time) > number_)
+    time = other_.latest(time - duration{1});
   return has(time) ? std::optional{time} : std::nullopt;
 }
 
