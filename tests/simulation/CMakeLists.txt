@@ -114,9 +114,9 @@ add_simulation(fleet.late_grant simulate --scene fleet --seeds 270204280-2702042
 # a former zone is dropped, a date has succeeded in a former zone, a repeat by
 # hand outlasts its zone, a start is given back after its note, a job returns
 # from cron to its pool, a zone changes in mid-run, and an expression changes
-# behind a dropped checkpoint. In the last five, the schedule changes of a pool
+# behind a dropped checkpoint. In the last six, the schedule changes of a pool
 # that another one follows.
-foreach(seed 74 76 95 85 217 241 354 362 300 1086 2052 2073 2112)
+foreach(seed 74 76 95 85 217 241 354 362 300 1086 2052 2073 2112 5496)
   add_simulation(calendar.seed_${seed} simulate --scene calendar --seeds ${seed})
 endforeach()
 add_simulation(short simulate --seeds 521-540)

@@ -421,13 +421,13 @@ private:
   }
 
   /// Turns from the latest due time to the one that is chosen, if the open ones
-  /// begin at `first`. Returns the time of the schedule that it stands for.
+  /// begin at `first`. Returns the time that must be open for it to run.
   store_time take_time(store_time first) {
     auto chosen = choose_night(plan_, calendar_, runs_all(), first, now_);
     due_ = chosen.due;
     if (runs_all())
-      next_ = next_due(times_, chosen.stands_for);
-    return chosen.stands_for;
+      next_ = next_due(times_, std::max(chosen.stands_for, due_));
+    return due_ == first ? first : chosen.stands_for;
   }
 
   /// With `missed: all`: the time to go on from. It is later than the pending
