@@ -68,7 +68,7 @@ struct unit_ledger {
   /// The unfinished times whose checkpoints were discarded. A run for one of
   /// them would repeat the part that was finished.
   time_set dropped = {};
-  /// The text of the calendar that has called for the newest success, if known.
+  /// The text of the newest success's calendar, or else of the first pool's.
   std::string calendar = {};
   /// A calendar has called for this time, and will not for any earlier one.
   std::optional<store_time> owed = {};

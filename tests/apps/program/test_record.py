@@ -93,7 +93,8 @@ class Refusals(RecordTest):
         finish, discard = self.choices("--afresh", "--due", FIRST)
         self.assertEqual(self.step(*finish, exits=1).out, "3")
         self.assertEqual(self.step(*discard).out, "")
-        self.assertEqual(self.step(*finish, exits=1).out, "")
+        self.assertIn("--again", self.step(*finish, code=64).err)
+        self.assertEqual(self.step(*finish, "--again", exits=1).out, "")
 
     def test_an_offered_line_has_no_secret(self):
         self.step(stores="5")
