@@ -6,7 +6,6 @@ import datetime
 import glob
 import json
 import os
-import re
 import shlex
 import time
 import zoneinfo
@@ -140,11 +139,8 @@ class InNewYork(fleets.FleetTest):
         chained.stop()
         pool.stop()
         self.set_clock(6, 9)
-        told = self.cron(6, code=64).err
-        self.assertIn(self.night(4), told)
-        due = re.search(r"(\S+) \(not run", told)[1]
-        self.assertEqual(due, self.night(6))
-        self.call("run", "w", "--afresh", "--due", due, "--", "true")
+        self.cron(6)
+        self.assertEqual(self.last_run(), self.night(6))
         self.check(0)
         self.call("remove", "w")
         for day in range(7, 20):
@@ -185,14 +181,15 @@ class InNewYork(fleets.FleetTest):
         self.assertEqual(self.last_run(), self.night(4))
 
     # contract 468
-    def test_only_midnight_in_utc_takes_dates_while_the_pool_is_down(self):
+    def test_the_record_reads_a_date_while_the_pool_is_down(self):
+        self.set_clock(5, 12)
         # In March, 19:00 in New York is midnight in UTC.
-        for hour, zone, code in (19, "America/New_York", 64), (0, "UTC", 0):
-            self.set_clock(5, 12)
-            pool = self.start_pool(hour, zone)
-            self.cron(3)
-            pool.stop()
-            self.cron(4, code=code)
+        pool = self.start_pool(19, "America/New_York")
+        self.cron(3)
+        pool.stop()
+        self.cron(4)
+        self.assertEqual(self.world.lines("runs")[-2:],
+                         ["2027-03-04T00:00:00Z", "2027-03-05T00:00:00Z"])
 
     # contract 468
     def test_a_due_time_is_not_taken_for_the_date_of_the_next_day(self):

@@ -127,7 +127,8 @@ class OnOneStore(HolderTest):
             self.assertEqual(job.date, FIRST)
         self.assert_refused("no due time on 2026-03-02", due=SECOND)
         pool.stop()
-        self.assert_refused("pool that is not running", due=FIRST)
+        self.assert_refused("no due time on 2026-03-02", due=SECOND)
+        self.assertFalse(self.leases.run("w", print, due=FIRST))
 
     def test_late_after_reports_a_missing_night(self):
         for work, limit in ("late", 1), ("timely", timedelta(hours=26)):
