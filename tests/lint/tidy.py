@@ -160,6 +160,9 @@ def check(root, build, unit, flags, files):
     flags = [*flags, library_of_gcc()]
     text = "".join(f'#include "{x}" // NOLINT(bugprone-suspicious-include)\n'
                    for x in unit)
+    # These two are the end of messages.hpp, and cannot come before it.
+    if str(next(iter(unit))).endswith(("/inspectors.hpp", "/type_ids.hpp")):
+        text = '#include "leasehold/messages.hpp"\n' + text
     # The analyzer follows included sources only from a file with this name.
     name = "UnifiedSource-" + hashlib.sha256(text.encode()).hexdigest()[:12]
     source = build / "tidy" / f"{name}.cpp"

@@ -92,7 +92,7 @@ struct unit_facts { // NOLINT(*.Padding): its fields are ordered by source.
 /// What a due unit of a pool waits for.
 enum class prerequisite : std::uint8_t { none, other_pool, list };
 
-struct next_run {
+struct next_run { // NOLINT(*.Padding): its fields are ordered by action.
   /// Only a pool writes marks, and only a call is refused.
   enum class action : std::uint8_t { wait, run, mark, refuse };
 

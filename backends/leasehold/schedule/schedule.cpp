@@ -326,14 +326,14 @@ cron_line read_cron_line(std::string_view cron, std::string_view zone,
 }
 
 /// The minutes of three days in a row.
-using minute_set = std::bitset<3 * 24 * 60>;
+using minute_set = std::bitset<3UZ * 24 * 60>;
 
 /// Whether the lines name other times on the day of `time` if they are read on
 /// a clock that is `ahead` of UTC.
 bool differs_from_utc(
   const std::vector<std::pair<const cron_line*, minute_set>>& lines,
   microseconds time, microseconds ahead) {
-  constexpr std::size_t day_minutes = 24 * 60;
+  constexpr std::size_t day_minutes = 24UZ * 60;
   constexpr std::chrono::minutes minute{1};
   auto today = cctz::civil_day{} + floor<std::chrono::days>(time).count();
   minute_set named;
