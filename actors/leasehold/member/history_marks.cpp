@@ -154,13 +154,14 @@ void planner::write_history_mark(const token& tok, const prior& found) {
                             .state = internal::state_digest(found.state),
                             .is_new = found.exit == exit_mode::none};
   checks_.emplace(
-    tok.work_id(), [this, tok, grant, exit = found.exit,
-                    reason = found.reason](auto* record, auto& got) {
+    tok.work_id(), [this, tok, grant, exit = found.exit, reason = found.reason](
+                     const backend::row* record, const backend::listing& got) {
       internal::next_run plan;
       if (auto* x = permits_.find(tok.work_id()); x && record != nullptr)
         plan = internal::plan_run(rules(), facts_of(*x, record, &grant));
       plan.note.list = list_();
-      auto is_needed = plan.act == internal::next_run::action::mark;
+      auto is_needed
+        = record != nullptr && plan.act == internal::next_run::action::mark;
       execute_with_retries(
         {is_needed ? internal::release_with_history_mark(
            tok, exit, plan.note,
